@@ -74,6 +74,12 @@ internal sealed partial class PeerConnection : IYamuxHost
 
     void IYamuxHost.DataReceived(YamuxStream stream, ReadOnlySpan<byte> data)
     {
+        // It was on its way while this side closed the connection, and with it all streams.
+        if (_fault is not null)
+        {
+            return;
+        }
+
         var target = (PeerStream)stream.Host!;
         target.Receive(data);
         if (_touched.Count == 0 || _touched[^1] != target)
