@@ -33,6 +33,9 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
     /// <summary>The address of the actor that serves; null: nobody is served.</summary>
     public string? Address { get; private set; }
 
+    /// <summary>The actor system that serves now, for tests.</summary>
+    internal ActorSystem? System => _system;
+
     /// <inheritdoc/>
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -72,7 +75,8 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
                     await CloseAsync();
                 }
 
-                if (_system is null)
+                // Akka ends it when a connection back to a client fails in its handshake.
+                if (_system is null or { WhenTerminated.IsCompleted: true })
                 {
                     Open(options.Remote!);
                 }

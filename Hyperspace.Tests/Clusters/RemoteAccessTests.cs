@@ -131,6 +131,17 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [ThoroughFact]
+    public async Task Actor_systems_are_served_again_when_Akka_has_ended_the_one_that_served_them()
+    {
+        var access = _peer.Services.GetRequiredService<RemoteAccess>();
+        var ended = access.System!;
+        await ended.Terminate();
+        await Eventually.TrueAsync(() => access.System != ended);
+        await using var client = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
+        Assert.Equal("active", (await client.AskAsync<SessionInfo>(new BeginSession { Budget = new BudgetTerms { MaxMicro = 1 } })).Status);
+    }
+
+    [ThoroughFact]
     public async Task A_damaged_list_lets_nobody_in_and_stops_no_peer()
     {
         var key = KeyOf("orders");
