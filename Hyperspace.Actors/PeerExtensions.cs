@@ -61,7 +61,7 @@ public static class PeerExtensions
                 [Topics.Settlements] = SettlementRecords.Topic.Validator(time),
             }
         );
-        return services.AddAkka("hyperspace", (builder, provider) => builder
+        return services.AddAkka(EngineExtensions.SystemName(options), (builder, provider) => builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithTransport()
                 .WithSessions()

@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Engine.Forwarding;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Takeover;
-using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Client;
 using Hyperspace.Host.A2a;
@@ -108,8 +108,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             var claim = DataDirectoryLock.Take(options.DataDirectory);
             PeerDatabase? database = null;
             var port = new ApiPort(options, apiPort);
-            var warmUp = new WarmUp(options.Database?.Status);
-            StandbyWorker? worker = null;
+            var standby = new Standby(options, log, Console.Error.WriteLine);
             try
             {
                 if (UnfilledDirectory.Is(options.DataDirectory))
@@ -117,37 +116,26 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                     throw new CommandException($"A restore into {options.DataDirectory} was broken off. Run 'hyperspace restore' again: it begins anew.");
                 }
 
-                worker = options.Database is { Cluster: not null } shared
-                    ? new StandbyWorker(shared.Status, options.DataDirectory, TimeProvider.System, Console.Error.WriteLine)
-                    : null;
                 database = await PeerDatabase.OpenAsync(options, StandBy, cancellationToken);
-                await Task.WhenAll(warmUp.CancelAsync(), worker?.CancelAsync() ?? Task.CompletedTask);
+                await standby.CancelAsync();
                 var peer = await StartAsync(options with { Database = database?.Options }, port, log, claim, database, cancellationToken);
-                peer._ending = EndAsync();
+                peer._ending = standby.DisposeAsync().AsTask();
                 return peer;
 
                 void StandBy(PeerMember? active)
                 {
                     port.Forward(Console.Error.WriteLine);
                     standingBy?.Invoke(active);
-                    warmUp.Begin();
-                    worker?.Begin();
+                    standby.Begin();
                 }
             }
             catch
             {
                 await (database?.DisposeAsync() ?? ValueTask.CompletedTask);
-                await EndAsync();
+                await standby.DisposeAsync();
                 await port.DisposeAsync();
                 claim.Dispose();
                 throw;
-            }
-
-            // What it did while it stood by.
-            async Task EndAsync()
-            {
-                await warmUp.DisposeAsync();
-                await (worker?.DisposeAsync() ?? ValueTask.CompletedTask);
             }
         }
         catch (OperationCanceledException)
@@ -199,6 +187,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
 
         // Another process may go on from here.
+        _database?.Options.Status.Gateway = null;
         await _port.LeaveUsualPortAsync();
         await (_database?.StopSavingAsync() ?? ValueTask.CompletedTask);
         await (_database?.DisposeAsync() ?? ValueTask.CompletedTask);
@@ -228,6 +217,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         if (options.Database is { } shared)
         {
             shared.Status.Api = (IPEndPoint)api.LocalEndPoint!;
+            options = options with { Cluster = ClusterMember.GatewayEndpoint(shared, Console.Error.WriteLine) };
         }
 
         Socket? pay = null;
@@ -264,6 +254,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             app.Services.GetRequiredService<PeerHealth>().Started();
             var peer = new PeerProcess(app, port, shop, claim, database, options);
             database?.SaveFiles(app.Logger);
+            ClusterMember.Invite(options, app.Services.GetRequiredService<ActorSystem>());
             port.Show(peer.Api);
             peer.LogStarted(peer.PeerId, peer.Api, string.Join(", ", peer.Listen));
             if (options.Profile == PeerProfile.Light)

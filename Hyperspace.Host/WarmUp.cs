@@ -10,7 +10,7 @@ namespace Hyperspace.Host;
 
 /// <summary>
 /// Has two peers of no account trade with each other while this process stands by, so that the runtime has compiled what a start and the first calls need:
-/// then the real peer serves in a fraction of the time. They have directories and identities of their own, and listen on loopback only.
+/// then the real peer serves in a fraction of the time. They have directories, identities and clusters of their own, and listen on loopback only.
 /// </summary>
 /// <param name="status">Told while it lasts; null: nobody asks.</param>
 internal sealed class WarmUp(ProcessStatus? status) : IAsyncDisposable
@@ -135,5 +135,15 @@ internal sealed class WarmUp(ProcessStatus? status) : IAsyncDisposable
         api.CallAsync(method, StrictJson.ParseNode(parameters)!.AsObject(), _stop.Token);
 
     private Task<PeerProcess> StartAsync(DirectoryInfo directory, IReadOnlyList<Multiaddr> bootstrap) =>
-        PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName, Bootstrap = bootstrap }, 0, new LogSettings(LogLevel.None), _stop.Token);
+        PeerProcess.StartAsync(
+            new PeerOptions
+            {
+                DataDirectory = directory.FullName,
+                Bootstrap = bootstrap,
+                Cluster = new ClusterEndpoint("127.0.0.1", 0),
+            },
+            0,
+            new LogSettings(LogLevel.None),
+            _stop.Token
+        );
 }

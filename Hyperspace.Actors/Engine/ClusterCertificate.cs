@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Akka.Remote.Hosting;
 
 namespace Hyperspace.Actors.Engine;
 
@@ -27,17 +26,7 @@ internal static class ClusterCertificate
         return X509CertificateLoader.LoadPkcs12FromFile(path, null);
     }
 
-    /// <summary>TLS in which both sides must show that they hold <paramref name="certificate"/>.</summary>
-    public static SslOptions Mutual(X509Certificate2 certificate) =>
-        new()
-        {
-            X509Certificate = certificate,
-            SuppressValidation = false,
-            RequireMutualAuthentication = true,
-            CustomValidator = (presented, _, _, _, _) => IsSame(presented, certificate),
-        };
-
-    /// <summary>The same for a connection without Akka, at the side that takes it.</summary>
+    /// <summary>TLS in which both sides must show that they hold the certificate, at the side that takes the connection.</summary>
     /// <param name="certificate">The peer's.</param>
     /// <param name="protocols">What may be said over a connection beside what older processes say, who name nothing.</param>
     public static SslServerAuthenticationOptions Server(X509Certificate2 certificate, params IEnumerable<SslApplicationProtocol> protocols) =>

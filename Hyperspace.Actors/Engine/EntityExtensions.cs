@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
-using Akka.Cluster.Tools.Singleton;
 using Akka.DependencyInjection;
 using Akka.Hosting;
+using Hyperspace.Actors.Engine.Clustering;
 
 namespace Hyperspace.Actors.Engine;
 
@@ -19,13 +19,11 @@ public sealed class StopEntity
 }
 
 /// <summary>
-/// Actors of which there is one for each id, and actors of which there is one: plain children in a process that is the only one of its peer, sharded entities
-/// and singletons in a cluster (<see cref="PeerOptions.Cluster"/>).
+/// Actors of which there is one for each id, and actors of which there is one. They are in the process that runs the peer, but for sharded entities in a
+/// cluster (<see cref="PeerOptions.Cluster"/>).
 /// </summary>
 internal static class EntityExtensions
 {
-    // Ten for each of three processes; it can't change while some of them run.
-    private const int Shards = 30;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
@@ -41,12 +39,25 @@ internal static class EntityExtensions
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> make,
         Func<object, string?> idOf
+    ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(Keep(system, name, make(system, registry, resolver), idOf)));
+
+    /// <summary>
+    /// As <see cref="WithEntities"/>, for entities that need nothing but their journal and messages. In a cluster they are spread over all processes, and what
+    /// they are told and what they answer must be of <see cref="KnownTypes"/>; no message may have an id in two regions.
+    /// </summary>
+    public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
+        this AkkaConfigurationBuilder builder,
+        string name,
+        Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> make,
+        Func<object, string?> idOf
     ) =>
         builder.WithActors(
             (system, registry, resolver) =>
             {
                 var propsOf = make(system, registry, resolver);
-                registry.Register<TKey>(system.Settings.HasCluster ? Shard(system, name, propsOf, idOf) : Keep(system, name, propsOf, idOf));
+                registry.Register<TKey>(
+                    PeerCluster.Of(system) is { } cluster ? Shard(system, name, propsOf, idOf, cluster.UseOf<TKey>()) : Keep(system, name, propsOf, idOf)
+                );
             }
         );
 
@@ -55,14 +66,7 @@ internal static class EntityExtensions
         this AkkaConfigurationBuilder builder,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Props> make
-    ) =>
-        builder.WithActors(
-            (system, registry, resolver) =>
-            {
-                var props = make(system, registry, resolver);
-                registry.Register<TKey>(system.Settings.HasCluster ? Singleton(system, name, props) : Keep(system, name, props));
-            }
-        );
+    ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(Keep(system, name, make(system, registry, resolver))));
 
     /// <summary>The ids of messages of one type; others have none.</summary>
     public static Func<object, string?> IdOf<TMessage>(Func<TMessage, string> id)
@@ -92,21 +96,13 @@ internal static class EntityExtensions
         return only;
     }
 
-    private static IActorRef Shard(ActorSystem system, string name, Func<string, Props> propsOf, Func<object, string?> idOf)
+    private static IActorRef Shard(ActorSystem system, string name, Func<string, Props> propsOf, Func<object, string?> idOf, ShardUse use)
     {
         var sharding = ClusterSharding.Get(system);
         var settings = ClusterShardingSettings.Create(system);
-        var extractor = HashCodeMessageExtractor.Create(Shards, idOf, message => message);
-        return sharding.Start(name, propsOf, settings, extractor, sharding.DefaultShardAllocationStrategy(settings), StopEntity.Instance);
-    }
-
-    private static IActorRef Singleton(ActorSystem system, string name, Props props)
-    {
-        var settings = ClusterSingletonManagerSettings.Create(system).WithSingletonName(name);
-        system.ActorOf(ClusterSingletonManager.Props(props, PoisonPill.Instance, settings), name);
-        return system.ActorOf(
-            ClusterSingletonProxy.Props($"/user/{name}", ClusterSingletonProxySettings.Create(system).WithSingletonName(name)),
-            $"{name}-proxy"
-        );
+        var extractor = HashCodeMessageExtractor.Create(ClusterLimits.Shards, idOf, message => message);
+        var region = sharding.Start(name, propsOf, settings, extractor, new BetweenCallsAllocation(use), StopEntity.Instance);
+        system.ActorOf(ActorProps.Of(() => new DroppedMessagesActor(region, idOf)), $"dropped-{name}");
+        return region;
     }
 }

@@ -45,6 +45,7 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
 
         var level = happened.LogLevel() switch
         {
+            _ when Context.System.Settings.HasCluster && IsOfLostMember(happened) => Microsoft.Extensions.Logging.LogLevel.Debug,
             Akka.Event.LogLevel.DebugLevel => Microsoft.Extensions.Logging.LogLevel.Debug,
             Akka.Event.LogLevel.InfoLevel => Microsoft.Extensions.Logging.LogLevel.Information,
             Akka.Event.LogLevel.WarningLevel => Microsoft.Extensions.Logging.LogLevel.Warning,
@@ -52,6 +53,15 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
         };
         logger.Log(level, default, happened.Message, happened.Cause, static (text, _) => Convert.ToString(text, CultureInfo.InvariantCulture) ?? "");
     }
+
+    /// <summary>Akka tells of each attempt to reach a process that is gone, with stacks; the cluster's own actor tells of it once.</summary>
+    private static bool IsOfLostMember(LogEvent happened) =>
+        happened.Cause?.GetType().Name is "EndpointDisassociatedException" or "InvalidAssociation" or "ShutDownAssociation" or "HopelessAssociation"
+        || (
+            (happened is Warning || happened.Cause is null)
+            && happened.LogClass.Namespace is { } part
+            && (part.StartsWith("Akka.Remote", StringComparison.Ordinal) || part.StartsWith("Akka.Cluster", StringComparison.Ordinal))
+        );
 }
 
 /// <summary>What Akka has to say before the host's log listens and after it has stopped: problems only, and never on stdout, which programs read.</summary>

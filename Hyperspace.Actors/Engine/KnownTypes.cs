@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Hyperion;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
@@ -9,13 +10,14 @@ namespace Hyperspace.Actors.Engine;
 
 /// <summary>
 /// The closed set of types that may cross between the processes of one peer: the records, enums and value types of
-/// Hyperspace.Contracts, its protobuf messages, and the few framework types that they are made of.
+/// Hyperspace.Contracts, its protobuf messages, each <see cref="IClusterMessage"/>, and the few framework types that they are made of.
 /// </summary>
 internal static partial class KnownTypes
 {
     // What records are made of beside each other.
     private static readonly Type[] Framework =
     [
+        typeof(object),
         typeof(string),
         typeof(byte),
         typeof(bool),
@@ -34,6 +36,9 @@ internal static partial class KnownTypes
     /// <summary>Records, enums and value types of Hyperspace.Contracts: the messages of actors.</summary>
     public static IReadOnlyList<Type> Records { get; } = [.. typeof(Refusal).Assembly.GetTypes().Where(IsRecord)];
 
+    /// <summary>Those, and the records of <see cref="IClusterMessage"/>.</summary>
+    public static FrozenSet<Type> All => Everything.Records;
+
     /// <summary>Protobuf messages of Hyperspace.Contracts by their full name.</summary>
     public static FrozenDictionary<string, MessageParser> Messages => Parsers.ByName;
 
@@ -44,12 +49,22 @@ internal static partial class KnownTypes
         typeof(Envelope).Assembly.GetTypes().Where(type => type is { IsClass: true, IsAbstract: false } && type.IsAssignableTo(typeof(IMessage)));
 
     /// <summary>Whether lists of this element may be written.</summary>
-    public static bool IsElement(Type type) => Array.IndexOf(Framework, type) >= 0 || Records.Contains(type) || type.IsAssignableTo(typeof(IMessage));
+    public static bool IsElement(Type type) => Array.IndexOf(Framework, type) >= 0 || All.Contains(type) || type.IsAssignableTo(typeof(IMessage));
 
     private static bool IsRecord(Type type) =>
         type is { IsVisible: true, IsAbstract: false, ContainsGenericParameters: false }
         && type.Namespace?.StartsWith("Hyperspace.Contracts", StringComparison.Ordinal) == true
         && type.Namespace != typeof(Envelope).Namespace;
+
+    /// <summary>Made when the first message is written: a peer of one process never looks through its types.</summary>
+    private static class Everything
+    {
+        public static readonly FrozenSet<Type> Records =
+        [
+            .. KnownTypes.Records,
+            .. typeof(IClusterMessage).Assembly.GetTypes().Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(IClusterMessage))),
+        ];
+    }
 
     /// <summary>Made when the first message comes from another process: the descriptors of all take a tenth of a peer's start.</summary>
     private static class Parsers
@@ -64,7 +79,7 @@ internal static partial class KnownTypes
     {
         private readonly Lazy<FrozenSet<string>> _names = new(() =>
             Framework
-                .Concat(Records)
+                .Concat(All)
                 .SelectMany(type => type.IsValueType ? new[] { type, typeof(Nullable<>).MakeGenericType(type) } : [type])
                 .SelectMany(type => new[] { type, type.MakeArrayType() })
                 .Concat(MessageTypes.Select(type => type.MakeArrayType()))

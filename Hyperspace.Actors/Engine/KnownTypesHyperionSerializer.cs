@@ -7,18 +7,21 @@ using Google.Protobuf;
 using Hyperion;
 using Hyperion.SerializerFactories;
 using Hyperion.ValueSerializers;
+using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.State;
 using AkkaSerializer = Akka.Serialization.Serializer;
 
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// Serializes the messages of Hyperspace.Contracts between the processes of one peer with Hyperion, and nothing outside
+/// Serializes messages between the processes of one peer with Hyperion, and nothing outside
 /// <see cref="KnownTypes"/>. It is neither for journals nor for bytes of other peers.
 /// </summary>
 internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) : AkkaSerializer(system)
 {
-    // Most peers are one process and never need it.
-    private readonly Lazy<Serializer> _hyperion = new(() =>
+    // Most peers are one process and never need it. It compiles code for each type, which the systems of later terms use, too.
+    private static readonly Lazy<Serializer> Shared = new(() =>
         new(
             SerializerOptions
                 .Default.WithVersionTolerance(true)
@@ -30,16 +33,28 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
         )
     );
 
+    /// <summary>Compiles the code for the messages of sessions and channels: else the calls of a member's first shards would wait for it.</summary>
+    public static void Prepare()
+    {
+        string?[] spread = [typeof(SessionView).Namespace, typeof(PayeeChannelView).Namespace];
+        foreach (var type in KnownTypes.All.Where(type => spread.Contains(type.Namespace) || type.IsAssignableTo(typeof(IClusterMessage))))
+        {
+            Shared.Value.GetSerializerByType(type);
+        }
+    }
+
     public override int Identifier => SerializerIds.Hyperion;
 
     public override bool IncludeManifest => false;
 
     public override byte[] ToBinary(object obj)
     {
-        if (!KnownTypes.Records.Contains(obj.GetType()))
-            throw new SerializationException($"{obj.GetType()} is not a message of Hyperspace.Contracts; only those cross between processes.");
+        if (!KnownTypes.All.Contains(obj.GetType()))
+            throw new SerializationException(
+                $"{obj.GetType()} is no message of Hyperspace.Contracts and no IClusterMessage; only those cross between processes."
+            );
         using var stream = new MemoryStream();
-        _hyperion.Value.Serialize(obj, stream);
+        Shared.Value.Serialize(obj, stream);
         return stream.ToArray();
     }
 
@@ -49,14 +64,14 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
         object? message;
         try
         {
-            message = _hyperion.Value.Deserialize(stream);
+            message = Shared.Value.Deserialize(stream);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             throw new SerializationException("The bytes are no message of Hyperspace.Contracts: " + e.Message, e);
         }
 
-        return message is not null && KnownTypes.Records.Contains(message.GetType())
+        return message is not null && KnownTypes.All.Contains(message.GetType())
             ? message
             : throw new SerializationException($"{message?.GetType().ToString() ?? "null"} is not a message of Hyperspace.Contracts.");
     }
@@ -143,7 +158,9 @@ internal static class KnownTypesExtensions
     /// <summary>Binds the messages of Hyperspace.Contracts to Hyperion and shuts Newtonsoft out.</summary>
     public static AkkaConfigurationBuilder WithKnownTypesOnly(this AkkaConfigurationBuilder builder) =>
         builder
-            .WithCustomSerializer("hyperspace-known-types", KnownTypes.Records, system => new KnownTypesHyperionSerializer(system))
+            .WithCustomSerializer("hyperspace-known-types", [.. KnownTypes.Records, typeof(IClusterMessage)], system => new KnownTypesHyperionSerializer(
+                system
+            ))
             .AddHocon(
                 $$"""akka.actor.serializers.json = "{{typeof(RefusingSerializer).FullName}}, {{typeof(RefusingSerializer).Assembly.GetName().Name}}" """,
                 HoconAddMode.Prepend

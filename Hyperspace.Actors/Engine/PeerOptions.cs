@@ -16,11 +16,6 @@ public enum PeerProfile
     Relay,
 }
 
-/// <summary>Where a process listens for other actor systems.</summary>
-/// <param name="Host">An address or name of this machine by which they reach it.</param>
-/// <param name="Port">A TCP port; 0: a free one.</param>
-public sealed record ClusterEndpoint(string Host, int Port);
-
 /// <summary>How a peer is set up; read once at start.</summary>
 public sealed record PeerOptions
 {
@@ -44,6 +39,9 @@ public sealed record PeerOptions
     /// directory (mutual TLS). Null: it is the only one and opens no port for Akka.
     /// </summary>
     public ClusterEndpoint? Cluster { get; init; }
+
+    /// <summary>With <see cref="Cluster"/>: the Akka address of the process that runs the peer. Null: this one does.</summary>
+    public string? Gateway { get; init; }
 
     /// <summary>Multiaddrs to listen on.</summary>
     public IReadOnlyList<Multiaddr> Listen { get; init; } = [Multiaddr.Parse("/ip4/127.0.0.1/tcp/0")];

@@ -9,6 +9,10 @@ namespace Hyperspace.Actors.Engine;
 public sealed class ProcessStatus
 {
     private int _calls;
+    private long _served;
+    private volatile bool _isMember;
+    private volatile GatewayEntry? _gateway;
+    private volatile GatewayEntry? _activeGateway;
     private volatile bool _isWarmingUp;
     private volatile string? _address;
     private volatile string? _activeAddress;
@@ -31,6 +35,30 @@ public sealed class ProcessStatus
         set => _activeAddress = value;
     }
 
+    /// <summary>Calls of other peers that this process has served as one of a cluster, since it started.</summary>
+    public long Served => Interlocked.Read(ref _served);
+
+    /// <summary>The cluster that this process has founded; null: none.</summary>
+    public GatewayEntry? Gateway
+    {
+        get => _gateway;
+        set => _gateway = value;
+    }
+
+    /// <summary>The cluster of the process that runs the peer, as this one read last while it stood by; null: there is none.</summary>
+    public GatewayEntry? ActiveGateway
+    {
+        get => _activeGateway;
+        set => _activeGateway = value;
+    }
+
+    /// <summary>Whether this process is a member of that cluster.</summary>
+    public bool IsMember
+    {
+        get => _isMember;
+        set => _isMember = value;
+    }
+
     /// <summary>Whether this process stands by and would need longer than others to take over.</summary>
     public bool IsWarmingUp
     {
@@ -47,4 +75,14 @@ public sealed class ProcessStatus
 
     /// <summary>A call more, or one less.</summary>
     internal void Count(int change) => Interlocked.Add(ref _calls, change);
+
+    /// <summary>One more of <see cref="Served"/>.</summary>
+    internal void CountServed() => Interlocked.Increment(ref _served);
 }
+
+/// <summary>What others need to join the cluster of the process that runs a peer.</summary>
+/// <param name="Address">Its Akka address.</param>
+/// <param name="Term">Its term, under which members write, too.</param>
+/// <param name="Build">A digest of its code; members have the same.</param>
+/// <param name="Settings">A digest of its settings for money; members have the same.</param>
+public sealed record GatewayEntry(string Address, long Term, string Build, string Settings);

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
+using Hyperspace.Actors.Engine.Clustering;
 
 namespace Hyperspace.Actors.Engine;
 
@@ -85,7 +86,16 @@ internal sealed class StoppedActors : HandlerActor, IWithTimers
         {
             if (_stopped.TryGetValue(path, out var stopped))
             {
-                letter.Sender.Tell(stopped.Answer, ActorRefs.NoSender);
+                if (letter.Message is ICallCommand call)
+                {
+                    // The entity would only have handed it on; the call hears of the journal when it asks the entity.
+                    PeerCluster.Of(Context.System)!.Inbound.Receive(call, letter.Sender);
+                }
+                else
+                {
+                    letter.Sender.Tell(stopped.Answer, ActorRefs.NoSender);
+                }
+
                 return;
             }
         }

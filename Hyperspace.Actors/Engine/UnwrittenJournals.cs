@@ -7,7 +7,8 @@ namespace Hyperspace.Actors.Engine;
 /// Persistence ids that this process made up a moment ago: nothing can have been written under them, and their actors start without asking the journal.
 /// Each counts once; whatever is not listed is looked up as ever.
 /// </summary>
-internal sealed class UnwrittenJournals : IExtension
+/// <param name="isOnlyWriter">False in a cluster: another process may write under an id, whose actor then moves here.</param>
+internal sealed class UnwrittenJournals(bool isOnlyWriter) : IExtension
 {
     // Ids whose actors never started; more than that are forgotten.
     private const int MaxIds = 10_000;
@@ -18,6 +19,11 @@ internal sealed class UnwrittenJournals : IExtension
     /// <summary>Tells of an id that has just been made with enough randomness to be new.</summary>
     public void Add(string persistenceId)
     {
+        if (!isOnlyWriter)
+        {
+            return;
+        }
+
         if (_ids.Count >= MaxIds)
         {
             _ids.Clear();
@@ -34,6 +40,6 @@ internal sealed class UnwrittenJournals : IExtension
 
     private sealed class Provider : ExtensionIdProvider<UnwrittenJournals>
     {
-        public override UnwrittenJournals CreateExtension(ExtendedActorSystem system) => new();
+        public override UnwrittenJournals CreateExtension(ExtendedActorSystem system) => new(!system.Settings.HasCluster);
     }
 }

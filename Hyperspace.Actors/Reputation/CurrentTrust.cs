@@ -10,6 +10,9 @@ internal sealed class CurrentTrust(string self) : ITrust
     /// <inheritdoc/>
     public long Version => _current.Version;
 
+    /// <summary>Told of each new table; set before the first one.</summary>
+    public Action<TrustTable>? Changed { get; set; }
+
     /// <summary>The latest table.</summary>
     public TrustTable Table => _current.Table;
 
@@ -28,12 +31,13 @@ internal sealed class CurrentTrust(string self) : ITrust
     /// <inheritdoc/>
     public bool HasNegativeEvidence(string peerId) => _current.Table.HasNegativeEvidence(peerId);
 
-    /// <summary>Replaces the table, unless both are equal. Called by the reputation actor only.</summary>
+    /// <summary>Replaces the table, unless both are equal. Called by the reputation actor only, and at a member by who follows it.</summary>
     public void Update(TrustTable table)
     {
         if (!table.HasSameValuesAs(_current.Table))
         {
             _current = new Entry(table, _current.Version + 1);
+            Changed?.Invoke(table);
         }
     }
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Reputation;
 using Microsoft.Extensions.DependencyInjection;
@@ -10,6 +11,8 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>Wires reputation into a peer.</summary>
 public static class ReputationExtensions
 {
+    private const string CopyName = "trust";
+    private static readonly TimeSpan CopyPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Adds <see cref="ITrust"/>, which everyone may read.</summary>
@@ -30,6 +33,12 @@ public static class ReputationExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
+                    if (PeerCluster.Of(system) is not null)
+                    {
+                        var write = ReadCopies.Writer(system, CopyName, CopyPause);
+                        resolver.GetService<CurrentTrust>().Changed = table => write(table.ToCopy);
+                    }
+
                     var gossip = registry.Get<ActorKeys.Gossip>();
                     var actor = ActorProps.Of(() =>
                         new ReputationActor(
@@ -56,4 +65,11 @@ public static class ReputationExtensions
                 }
             )
             .WaitForRecovery<ActorKeys.Reputation>(new ReputationCommands.Get(""), "no peer is trusted");
+
+    /// <summary>At a member of a cluster: keeps <see cref="ITrust"/> up with the gateway's, a second behind. Needs <see cref="AddTrust"/>.</summary>
+    internal static AkkaConfigurationBuilder WithTrustCopy(this AkkaConfigurationBuilder builder) =>
+        builder.WithActors(
+            (system, _, resolver) =>
+                ReadCopies.Follow<TrustTable.Copy>(system, CopyName, copy => resolver.GetService<CurrentTrust>().Update(TrustTable.Of(copy)))
+        );
 }

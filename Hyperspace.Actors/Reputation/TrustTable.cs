@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Hyperspace.Actors.Engine.Clustering;
 
 namespace Hyperspace.Actors.Reputation;
 
@@ -22,7 +23,23 @@ internal sealed class TrustTable
         _unverifiedWitnessWeight = ofOtherWitnesses;
     }
 
-    private readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence);
+    /// <summary>What is known of one peer.</summary>
+    internal readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence) : IClusterMessage;
+
+    /// <summary>A table on its way to another process: a row for each peer.</summary>
+    internal sealed record Copy(string Self, string[] Peers, Row[] Rows, double OfStrangers, double OfOtherWitnesses) : IClusterMessage;
+
+    /// <summary>The table of a copy.</summary>
+    public static TrustTable Of(Copy copy) =>
+        new(
+            copy.Self,
+            copy.Peers.Zip(copy.Rows).ToFrozenDictionary(r => r.First, r => r.Second, StringComparer.Ordinal),
+            copy.OfStrangers,
+            copy.OfOtherWitnesses
+        );
+
+    /// <summary>For another process.</summary>
+    public Copy ToCopy() => new(_self, [.. _rows.Keys], [.. _rows.Values], _strangerWeight, _unverifiedWitnessWeight);
 
     /// <summary>What follows from <paramref name="state"/> at <paramref name="now"/>.</summary>
     public static TrustTable Of(ReputationState state, DateTimeOffset now)

@@ -4,12 +4,11 @@ using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
-using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.State;
 
@@ -18,7 +17,7 @@ namespace Hyperspace.Actors.State;
 /// that is open at recovery was cut off by a crash: it is released when nothing can have been paid for it, and completed by what its payer channel knows
 /// otherwise. That channel is also asked after what was paid and may still be given back.
 /// </summary>
-internal sealed class SessionActor : JournaledActor, IWithTimers
+internal sealed partial class SessionActor : JournaledActor, IWithTimers
 {
     /// <summary>What begins the persistence id of a session.</summary>
     public const string Prefix = "session-";
@@ -61,7 +60,9 @@ internal sealed class SessionActor : JournaledActor, IWithTimers
         Command<PaymentStatus>(OnPaymentStatus);
         Command<Refusal>(refusal => Log.Warning("A payer channel could not tell what became of a payment: {0} {1}", refusal.Code, refusal.Message));
         Command<ReceiveTimeout>(_ => PassivateWhenNothingIsOpen());
-        Command<StopEntity>(_ => Context.Stop(Self));
+        Command<AskGateway>(_ => AskAfterMovedCalls());
+        Command<CallsEnded>(OnCallsEnded);
+        Command<StopEntity>(_ => HandOver());
     }
 
     /// <summary>A session's persistence id.</summary>
@@ -137,7 +138,7 @@ internal sealed class SessionActor : JournaledActor, IWithTimers
             if (happened is SessionEvents.Committed or SessionEvents.Released)
             {
                 AnswerWaiting();
-                Context.System.EventStream.Publish(new SessionStepDone(_state!.Begun.Id, _state.Trace[^1] with { Input = null, Output = null }));
+                Context.System.Report(new SessionStepDone(_state!.Begun.Id, _state.Trace[^1] with { Input = null, Output = null }));
             }
 
             // Few ask for an ended session, and agents that begin thousands would have them all in memory.
@@ -156,8 +157,10 @@ internal sealed class SessionActor : JournaledActor, IWithTimers
         _state = SessionState.Apply(_state, written);
         if (LastSequenceNr == 1)
             SetReceiveTimeout(_options.IdleAfter);
-        if (written is SessionEvents.Committed committed)
-            PeerTelemetry.Spent(committed.Step.Cost);
+        if (written is SessionEvents.AmountReserved made)
+            WatchPayment(made);
+        if (written is SessionEvents.Committed { Step.Cost.IsZero: false } committed)
+            Context.System.Report(new MoneySpent(committed.Step.Cost));
     }
 
     /// <summary>A snapshot has all reservations, so the journal must have them before it.</summary>
@@ -208,114 +211,6 @@ internal sealed class SessionActor : JournaledActor, IWithTimers
             _ => state.View(withTrace: false),
         };
 
-    private void ResolveOpenReservations()
-    {
-        if (_state is null)
-            return;
-        SetReceiveTimeout(_options.IdleAfter);
-        foreach (var reservation in _state.Open.Values)
-        {
-            if (reservation.ChannelKey is null)
-                ReleaseRecovered(reservation);
-            else
-                Self.Tell(new AskChannel(reservation.ReservationId, _options.FirstResolveDelay));
-        }
-
-        foreach (var paid in _state.Refundable.Keys)
-            Self.Tell(new AskChannel(paid, _options.FirstResolveDelay));
-    }
-
-    private void OnAskChannel(AskChannel ask)
-    {
-        if (
-            (_state?.Open.GetValueOrDefault(ask.ReservationId)?.ChannelKey ?? _state?.Refundable.GetValueOrDefault(ask.ReservationId).ChannelKey)
-            is not { } channelKey
-        )
-            return;
-        if (channelKey.StartsWith(FetchCommands.ChannelPrefix, StringComparison.Ordinal))
-        {
-            if (_registry.TryGet<ActorKeys.Fetches>(out var fetches))
-                fetches.Tell(new FetchCommands.Resolve(channelKey, ask.ReservationId));
-        }
-        else if (channelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal))
-        {
-            if (_registry.TryGet<ActorKeys.Tasks>(out var tasks))
-                tasks.Tell(new TaskCommands.Resolve(new TaskId(channelKey[TaskCommands.ChannelPrefix.Length..]), ask.ReservationId));
-        }
-        else if (_registry.TryGet<ActorKeys.PayerChannels>(out var channels))
-        {
-            channels.Tell(new PayerChannelCommands.Resolve(ChannelKey.Parse(channelKey), ask.ReservationId) { SessionId = _state!.Begun.Id });
-        }
-
-        var next = ask.NextDelay * 2 < _options.LastResolveDelay ? ask.NextDelay * 2 : _options.LastResolveDelay;
-        Timers.StartSingleTimer(ask.ReservationId, new AskChannel(ask.ReservationId, next), ask.NextDelay);
-    }
-
-    private void OnPaymentStatus(PaymentStatus payment)
-    {
-        if (_state?.DecideRefund(payment) is { } refunded)
-        {
-            Timers.Cancel(payment.RequestId);
-            PersistUnasked(refunded);
-            return;
-        }
-
-        if (_state?.Open.GetValueOrDefault(payment.RequestId) is not { } reservation || payment.Outcome == PaymentOutcome.Unknown)
-            return;
-        if (payment.Outcome == PaymentOutcome.Refused)
-        {
-            Timers.Cancel(payment.RequestId);
-            ReleaseRecovered(reservation);
-            return;
-        }
-
-        var step = RecoveredStep(
-            reservation,
-            payment.Refunded.IsZero ? "the payment was accepted, what the operation gave is lost" : "the operation failed, and its price was given back"
-        );
-        if (step.Kind == StepKinds.Payment)
-            step = step with { Ok = true, Error = null };
-        var commit = new SessionCommands.Commit(_state.Begun.Id, reservation.ReservationId, payment.Cost, step) { MayBeRefunded = payment.MayBeRefunded };
-        var decision = SessionState.Decide(_state, commit, _options.Guard, _time.GetUtcNow());
-        if (!payment.MayBeRefunded)
-            Timers.Cancel(payment.RequestId);
-        if (decision.Event is { } happened)
-            PersistUnasked(happened);
-        else
-            Log.Error(
-                "The channel says that {0} cost {1}, but {2} was reserved: {3}",
-                reservation.ReservationId,
-                payment.Cost,
-                reservation.Amount,
-                decision.Refusal?.Message
-            );
-    }
-
-    private void ReleaseRecovered(SessionEvents.AmountReserved reservation)
-    {
-        var release = new SessionCommands.Release(_state!.Begun.Id, reservation.ReservationId, RecoveredStep(reservation, "nothing was paid"))
-        {
-            // What needed no payment may have been done before the crash.
-            MayHaveRun = reservation.ChannelKey is null,
-        };
-        if (SessionState.Decide(_state, release, _options.Guard, _time.GetUtcNow()).Event is { } happened)
-            PersistUnasked(happened);
-    }
-
-    private TraceStep RecoveredStep(SessionEvents.AmountReserved reservation, string outcome) =>
-        new(
-            0,
-            reservation.Operation.StartsWith(StepKinds.Payment + ":", StringComparison.Ordinal) ? StepKinds.Payment : StepKinds.Tool,
-            reservation.Operation,
-            reservation.At,
-            _time.GetUtcNow() - reservation.At,
-            Amount.Zero(reservation.Amount.Currency),
-            false,
-            $"{ErrorCodes.Internal} the peer stopped during the call, or did not hear how it ended: {outcome}",
-            null,
-            null
-        );
-
     private void PassivateWhenNothingIsOpen()
     {
         if (
@@ -324,6 +219,4 @@ internal sealed class SessionActor : JournaledActor, IWithTimers
         )
             Context.Parent.Tell(new Passivate(StopEntity.Instance));
     }
-
-    private sealed record AskChannel(string ReservationId, TimeSpan NextDelay) : INotInfluenceReceiveTimeout;
 }

@@ -23,6 +23,11 @@ public sealed record SessionOptions
 
     /// <summary>The longest such delay.</summary>
     public TimeSpan LastResolveDelay { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// In a cluster: how long after its reservation a payment by hand that has not ended is asked for. None takes so long while its process lives.
+    /// </summary>
+    public TimeSpan PaymentTimeout { get; init; } = TimeSpan.FromSeconds(75);
 }
 
 /// <summary>Wires sessions into the system.</summary>
@@ -43,7 +48,7 @@ public static class StateExtensions
     public static AkkaConfigurationBuilder WithSessions(this AkkaConfigurationBuilder builder, SessionOptions? options = null) =>
         builder
             .WithJournalFormat("hyperspace-state", SerializerIds.State, SessionJournal.Format)
-            .WithEntities<ActorKeys.Sessions>(
+            .WithShardedEntities<ActorKeys.Sessions>(
                 "sessions",
                 (_, registry, services) =>
                 {

@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Globalization;
 using System.Text;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Engine.Postgres;
 using Npgsql;
 
@@ -139,6 +140,7 @@ public sealed class DatabaseLease : IAsyncDisposable
     private async Task WaitAsync(string dataDirectory, Action<PeerMember?> standingBy, CancellationToken cancellationToken)
     {
         var (started, isTold, awayAt) = (Environment.TickCount64, false, (long?)null);
+        var shownAt = started;
         while (true)
         {
             try
@@ -160,6 +162,7 @@ public sealed class DatabaseLease : IAsyncDisposable
                 }
 
                 await ProcessTable.ShowAsync(_connection, _process, isActive: false, _database.Status, cancellationToken).ConfigureAwait(false);
+                shownAt = Environment.TickCount64;
                 if (isTold)
                 {
                     await ProcessTable.EndSilentAsync(_connection, LongestSilence, cancellationToken).ConfigureAwait(false);
@@ -189,6 +192,12 @@ public sealed class DatabaseLease : IAsyncDisposable
             catch (Exception e) when (isTold && PostgresConnection.IsOutage(e))
             {
                 awayAt = Environment.TickCount64;
+                if (IsPast(shownAt, ClusterLimits.Silence))
+                {
+                    // Perhaps only this process can't reach it: as a member it would keep its shards from those that can.
+                    _database.Status.ActiveGateway = null;
+                }
+
                 await CloseAsync().ConfigureAwait(false);
                 await Task.Delay(Look, cancellationToken).ConfigureAwait(false);
             }
@@ -251,6 +260,10 @@ public sealed class DatabaseLease : IAsyncDisposable
 
             await ProcessTable.ShowAsync(connection, _process, isActive: true, _database.Status, _stop.Token).ConfigureAwait(false);
             await ClockTable.ShowAsync(connection, _time, _stop.Token).ConfigureAwait(false);
+            if (_database.Status.Gateway is not null)
+            {
+                await ProcessTable.EndStalledMembersAsync(connection, ClusterLimits.Silence, _stop.Token).ConfigureAwait(false);
+            }
         }
         catch (Exception e) when (e is OperationCanceledException or DbException or InvalidOperationException || PostgresConnection.IsOutage(e))
         {

@@ -15,6 +15,12 @@ public sealed record PeerMember(string Host, int ProcessId, bool IsActive, DateT
     /// <summary>Calls of MCP servers' tools that ran there when it showed itself last.</summary>
     public int Calls { get; init; }
 
+    /// <summary>Whether it shares the work of the one that runs the peer, as a member of its cluster.</summary>
+    public bool IsMember { get; init; }
+
+    /// <inheritdoc cref="ProcessStatus.Served"/>
+    public long Served { get; init; }
+
     /// <summary>Where it takes connections of the others, which then have its API, too; null: nowhere, as while it stands by.</summary>
     public string? Address { get; init; }
 

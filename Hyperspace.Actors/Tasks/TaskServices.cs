@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -22,7 +23,7 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvide
 
         try
         {
-            return await actor.Ask<object>(message, timeout).ConfigureAwait(false);
+            return await actor.AskEntityAsync(message, timeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

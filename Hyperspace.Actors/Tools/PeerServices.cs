@@ -7,6 +7,9 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools;
 
+/// <summary>What serving a call needs of the peer, and every process of it has.</summary>
+internal record Provider(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time);
+
 /// <summary>What the tool actors need of the peer around them.</summary>
 internal sealed record PeerServices(
     PeerIdentity Identity,
@@ -17,4 +20,4 @@ internal sealed record PeerServices(
     HybridClock Clock,
     TimeProvider Time,
     ITrust Trust
-);
+) : Provider(Identity, Options, Clock, Time);

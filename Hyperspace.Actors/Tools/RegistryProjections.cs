@@ -4,14 +4,14 @@ using Hyperspace.Actors.Tools.Discovery;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// Keeps everything that is derived from the tool registry's journal in step with it: the catalog for calls, the cluster's replica, the
+/// Keeps everything that is derived from the tool registry's journal in step with it: the catalog for calls, the members' copy of it, the
 /// matrix, and the capability record that other peers read.
 /// </summary>
 /// <param name="catalog">The state for readers on other threads.</param>
-/// <param name="replica">The tools of all processes of this peer; null when there is one process.</param>
+/// <param name="copy">Copies the catalog to the members of the cluster; null when there is none.</param>
 /// <param name="feed">What the matrix can find.</param>
 /// <param name="publisher">Publishes the capability record; null on a light peer, which offers nothing.</param>
-internal sealed class RegistryProjections(ToolCatalog catalog, RegistryReplica? replica, CapabilityFeed feed, IActorRef? publisher)
+internal sealed class RegistryProjections(ToolCatalog catalog, Action? copy, CapabilityFeed feed, IActorRef? publisher)
 {
     /// <summary>Whether anybody can find and call this peer's tools.</summary>
     public bool CanPublish => publisher is not null;
@@ -22,7 +22,6 @@ internal sealed class RegistryProjections(ToolCatalog catalog, RegistryReplica? 
         Show(state);
         foreach (var tool in state.Tools.Values)
         {
-            replica?.Put(tool.Definition);
             Offered(tool);
         }
     }
@@ -32,12 +31,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, RegistryReplica? 
     {
         if (happened is ToolAdded added)
         {
-            replica?.Put(added.Tool.Definition);
             Offered(added.Tool);
-        }
-        else if (happened is ToolRemoved removed)
-        {
-            replica?.Remove(removed.Name);
         }
     }
 
@@ -59,6 +53,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, RegistryReplica? 
     private void Show(ToolRegistryState state)
     {
         catalog.State = state;
+        copy?.Invoke();
         feed.Own(state, catalog.Local);
     }
 }

@@ -7,11 +7,12 @@ namespace Hyperspace.Actors.Tools;
 
 /// <summary>
 /// The registry as of its last journalled event, for readers on other threads: the rpc handlers and running invocations.
-/// Only the registry actor writes it.
+/// Only the registry actor writes it, and at a member of a cluster who follows that.
 /// </summary>
 internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache schemas)
 {
     private readonly TaskCompletionSource _read = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _version;
     private volatile ToolRegistryState _state = ToolRegistryState.Empty;
 
     /// <summary>Whose tools these are.</summary>
@@ -31,11 +32,11 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     /// </summary>
     public IReadOnlyList<RegisteredTool> Local { get; init; } = [];
 
-    /// <summary>What <see cref="State"/> offers, without cards, which are long.</summary>
-    public IReadOnlyList<ToolDefinition> Definitions => [.. State.Tools.Values.Select(tool => tool.Definition with { Card = null })];
-
     /// <summary>What this peer's own agents call by a name: the registered tool, else the local one, else null.</summary>
     public RegisteredTool? FindOwn(string name) => State.Tools.GetValueOrDefault(name) ?? Local.FirstOrDefault(tool => tool.Definition.Name == name);
+
+    /// <summary>How often <see cref="State"/> was set.</summary>
+    public long Version => Interlocked.Read(ref _version);
 
     /// <summary>The registered tools: what others may find and call.</summary>
     public ToolRegistryState State
@@ -44,6 +45,7 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
         set
         {
             _state = value;
+            Interlocked.Increment(ref _version);
             _read.TrySetResult();
         }
     }

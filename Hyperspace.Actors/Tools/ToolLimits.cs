@@ -51,9 +51,6 @@ internal static class ToolLimits
     /// <summary>Processes of this peer that stand by and run tools for the one that runs it.</summary>
     public const int StandbyProcesses = 32;
 
-    /// <summary>Connections of such processes that have not shown their certificate yet, each for five seconds at most; further ones wait.</summary>
-    public const int StandbyHandshakes = 16;
-
     /// <summary>Calls that one such process runs at once; what is more runs at the one that runs the peer.</summary>
     public const int StandbyCalls = 64;
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.DependencyInjection;
@@ -5,6 +6,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
@@ -15,6 +17,7 @@ using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.Standby;
+using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Sales;
@@ -43,6 +46,7 @@ public static class ToolsExtensions
     public static AkkaConfigurationBuilder WithTools(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-tools", SerializerIds.Tools, ToolsJournal.Format)
+            .WithCallers()
             .WithActors(
                 (system, registry, resolver) =>
                 {
@@ -84,6 +88,16 @@ public static class ToolsExtensions
         }
     }
 
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> CapabilitiesAsync(
+        ToolCalls calls,
+        OwnRecord own,
+        [EnumeratorCancellation] CancellationToken stop
+    )
+    {
+        await calls.StartedAsync(stop).ConfigureAwait(false);
+        yield return own.Current().Bytes;
+    }
+
     private static void Start(ActorSystem system, IActorRegistry registry, PeerServices peer, IDependencyResolver resolver)
     {
         var pages = new FetchPage();
@@ -118,23 +132,22 @@ public static class ToolsExtensions
         var store = new CapabilityStore(peer.Time, feed.Others);
         var fetcher = new CapabilityFetcher(peer, store);
         var own = new OwnRecord(peer, catalog);
-        var replica = system.Settings.HasCluster ? new RegistryReplica(system) : null;
-        ReplicatedTools ownTools = replica is null ? _ => Task.FromResult(catalog.Definitions) : replica.ReadAsync;
+        var cluster = PeerCluster.Of(system);
         var gossip = registry.Get<ActorKeys.Gossip>();
         var pricesLog = Logging.GetLogger(system, typeof(ShownPrices));
         var prices = ShownPrices.Open(peer.Options.DataDirectory, pricesLog, share: ShownPrices.Shared.WriterFor(peer.Options, pricesLog));
         system.CloseAtEnd(prices.Dispose);
         var outcomes = new OutcomeCache(PaidOutcomes.Of(system));
         var news = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-        var services = new InvocationServices(peer, catalog, store, fetcher, prices, outcomes, news, registry);
+        var services = new InvocationServices(peer, catalog, store, fetcher, prices, outcomes, news, registry, cluster);
 
         var publisher =
             peer.Options.Profile != PeerProfile.Full
                 ? null
                 : system.ActorOf(ActorProps.Of(() => new CapabilityPublisherActor(peer, own, gossip)), "capability-publisher");
-        var search = new ToolDiscovery(peer, catalog, store, fetcher, ownTools, gossip, matrix);
+        var search = new ToolDiscovery(peer, catalog, store, fetcher, gossip, matrix);
         var discovery = system.ActorOf(ActorProps.Of(() => new DiscoveryActor(search, own, peer, store, prices, publisher, gossip)), "tool-discovery");
-        var projections = new RegistryProjections(catalog, replica, feed, publisher);
+        var projections = new RegistryProjections(catalog, cluster is null ? null : RegistryCopy.Writer(system, catalog), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             ActorProps.Of(() => new ToolRegistryActor(catalog, servers, projections, new CardReader(agents))),
             "tools",
@@ -144,17 +157,20 @@ public static class ToolsExtensions
         var cards = new AnnouncedCards(peer, catalog, fetcher, store);
         registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Of(() => new ToolsActor(services, kept, discovery, cards)), "tools"));
 
-        void Defect(Exception defect) => log.Error(defect, "A tool that was called from outside failed in a way that is a defect");
-        var runs = new PaidRuns(outcomes, peer.Time, Defect);
         var underway = new ResponseBudget();
-        var calls = new ToolCalls(peer, catalog, system.EventStream, news);
-        var freeRuns = new PaidRuns(outcomes, peer.Time, Defect, ToolLimits.FreeRuns, arePaid: false);
-        var handler = new ToolInvokeHandler(calls, own, registry, outcomes, runs, freeRuns, underway);
-        peer.Rpc.Handle(RpcMethods.ToolInvoke, handler.InvokeAsync);
+        var calls = new ToolCalls(peer, catalog, system.Report, news);
+        var handler = ToolInvokeHandler.Of(calls, registry, outcomes, underway, peer.Time, log);
+        if (cluster is not null)
+        {
+            InvocationRouter.Serve(cluster, handler, copy: null, status, peer.Time);
+            GatewayRunner.Serve(cluster, catalog);
+        }
+
+        peer.Rpc.Handle(RpcMethods.ToolInvoke, cluster is null ? handler.InvokeAsync : new InvocationRouter(cluster, calls, catalog, registry).InvokeAsync);
         var streams = new ToolStreamHandler(calls, registry, peer.Time);
         peer.Rpc.Handle(RpcMethods.ToolStream, streams.StreamAsync);
         peer.Rpc.Handle(RpcMethods.ToolStreamPay, streams.PayAsync);
-        peer.Rpc.Handle(RpcMethods.CapabilitiesGet, handler.CapabilitiesAsync);
+        peer.Rpc.Handle(RpcMethods.CapabilitiesGet, (_, stop) => CapabilitiesAsync(calls, own, stop));
         peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);
         if (peer.Options.Pay is { } pay)
         {
@@ -167,7 +183,9 @@ public static class ToolsExtensions
                 peer.Time
             );
             var funds = new PayerFunds(resolver.GetService<IChains>(), peer.Time);
-            resolver.GetService<ToolSales>().Open(new ToolSeller(calls, catalog, desk, sessions, funds, registry, outcomes, runs, underway, peer.Time));
+            resolver
+                .GetService<ToolSales>()
+                .Open(new ToolSeller(calls, catalog, desk, sessions, funds, registry, outcomes, handler.PaidRuns, underway, peer.Time));
         }
 
         CoordinatedShutdown

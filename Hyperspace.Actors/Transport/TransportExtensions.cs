@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;
@@ -81,6 +82,10 @@ public static class TransportExtensions
                 registry.Register<ActorKeys.Connections>(system.ActorOf(ActorProps.Of(() => new ConnectionGuardian(network, loggers)), "connections"));
                 registry.Register<ActorKeys.Gossip>(system.ActorOf(ActorProps.Of(() => new GossipGuardian(pubSub, loggers)), "gossip"));
                 registry.Register<ActorKeys.Dht>(system.ActorOf(ActorProps.Of(() => new DhtGuardian(routing, loggers)), "dht"));
+                if (PeerCluster.Of(system) is { } cluster)
+                {
+                    MemberCalls.Serve(cluster, resolver.GetService<IRpc>());
+                }
             }
         );
 

@@ -79,7 +79,7 @@ internal sealed class AgentLoad(PaidPair pair, Silences silences)
 
     private async Task RunAsync(Work work, CancellationToken stop)
     {
-        var caller = silences.Add();
+        var caller = silences.Add(work.Name);
         for (var number = 0; !stop.IsCancellationRequested; number++)
         {
             try

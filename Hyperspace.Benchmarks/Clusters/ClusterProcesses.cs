@@ -13,6 +13,12 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// </summary>
 internal sealed class ClusterProcesses : IAsyncDisposable
 {
+    // A process warms up first, beside the load.
+    private const int JoinSeconds = 180;
+
+    // A start takes a core for a second, which on a machine of its own it would not take from the process that takes over.
+    private static readonly TimeSpan BeforeRestart = TimeSpan.FromSeconds(2);
+    private readonly HashSet<int> _ended = [];
     private readonly PaidPair _pair;
     private readonly string _database;
     private readonly string? _older;
@@ -75,7 +81,33 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         Upgrades += place.IsOlder && !_active.IsOlder ? 1 : 0;
         Downgrades += _active.IsOlder && !place.IsOlder ? 1 : 0;
         await former.DisposeAsync();
+        await Task.Delay(BeforeRestart);
         await StandByAsync(place with { IsOlder = _older is not null && !_active.IsOlder });
+    }
+
+    /// <summary>Returns when all that stand by share the work.</summary>
+    public Task JoinedAsync() =>
+        Eventually.SeenAsync(ReadAsync, all => all.Count(process => process is { IsMember: true, IsSilent: false }) == _standing.Count, JoinSeconds);
+
+    /// <summary>The id of a member that serves buyers just now, as soon as there is one.</summary>
+    public async Task<int> BusyMemberAsync()
+    {
+        var before = (await ReadAsync()).ToLookup(process => process.ProcessId, process => process.Served);
+        bool IsBusy(PeerMember process) => process is { IsMember: true, IsSilent: false } && process.Served > before[process.ProcessId].FirstOrDefault();
+        return (await Eventually.SeenAsync(ReadAsync, all => all.Any(IsBusy), JoinSeconds)).First(IsBusy).ProcessId;
+    }
+
+    /// <summary>Ends a process that shares the work, and starts it again.</summary>
+    public async Task ReplaceMemberAsync(int processId, bool isKilled)
+    {
+        _ended.Add(processId);
+        await LocalPostgres.RunAsync("kill", isKilled ? "-KILL" : "-TERM", $"{processId}");
+
+        // It has ended without ever running the peer.
+        var former = await Task.WhenAny(_standing.Keys);
+        await ((Task)former).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _standing.Remove(former, out var place);
+        await StandByAsync(place!);
     }
 
     public async ValueTask DisposeAsync()
@@ -95,16 +127,17 @@ internal sealed class ClusterProcesses : IAsyncDisposable
 
     private async Task StandByAsync(Place place)
     {
-        var options = new ChildPeerOptions(Path.GetFileName(place.Data), place.Data, Bootstrap: _pair.Payer.Listen)
+        var options = new ChildPeerOptions(Path.GetFileName(place.Data), place.Data, Bootstrap: string.Join(',', _pair.Payers.Select(payer => payer.Listen)))
         {
             Program = place.IsOlder ? _older : null,
             Environment = Environment(_database),
             StartTimeout = Timeout.InfiniteTimeSpan,
         };
         _standing.Add(ChildPeer.StartAsync(options, _end.Token), place);
-        await Eventually.SeenAsync(
-            () => PeerMember.ReadAsync(LocalPostgres.Parse(_database), default),
-            members => members.Count(member => !member.IsActive) == _standing.Count
-        );
+        await Eventually.SeenAsync(ReadAsync, all => all.Count(process => !process.IsActive) == _standing.Count, JoinSeconds);
     }
+
+    /// <summary>Without those that were killed, which the table has for a while.</summary>
+    private async Task<IReadOnlyList<PeerMember>> ReadAsync() =>
+        [.. (await PeerMember.ReadAsync(LocalPostgres.Parse(_database), default)).Where(process => !_ended.Contains(process.ProcessId))];
 }

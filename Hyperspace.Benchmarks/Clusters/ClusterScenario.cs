@@ -7,8 +7,8 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// A peer of three processes sells a tool to buyers outside, and keeps what agents record, while its processes are killed and stopped and its database is
-/// restarted, in turn. At the end everything that was acknowledged is looked for.
+/// A peer of three processes sells a tool to buyers outside, buys theirs, and keeps what agents record, while its gateway and its members are killed and
+/// stopped and its database is restarted, in turn. At the end everything that was acknowledged is looked for.
 /// </summary>
 /// <param name="server">Has the peer's database.</param>
 /// <param name="tell">Told how far it is.</param>
@@ -16,21 +16,24 @@ namespace Hyperspace.Benchmarks.Clusters;
 internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell, string? older = null)
 {
     private const int Standing = 2;
-    private const int Buyers = 4;
+    private const int Payers = 3;
     private const int AtLeast = 3;
 
     private static readonly Goal[] Goals =
     [
-        new(Disturbance.Kill, "a process was killed", 20, 30),
-        new(Disturbance.Leave, "a process was told to stop", 2, 2),
+        new(Disturbance.KillMember, "a member was killed", 20, 30),
+        new(Disturbance.Kill, "the gateway was killed", 20, 30),
+        new(Disturbance.LeaveMember, "a member was told to stop", 2, 2),
+        new(Disturbance.Leave, "the gateway was told to stop", 2, 2),
         new(Disturbance.Restart, "the database restarted", 5, 5),
     ];
 
     // How long it takes is the older build's matter, too.
     private static readonly Goal[] GoalsOfUpgrades = [new(Disturbance.Leave, "a process was told to stop", null, null)];
 
-    private readonly Silences _ofAgents = new();
-    private readonly Silences _ofBuyers = new();
+    private readonly Action<string> _tell = tell;
+    private readonly Silences _ofAgents = new(tell);
+    private readonly Silences _ofBuyers = new(tell);
 
     /// <summary>The longest silence of an agent and of a buyer, in seconds.</summary>
     private sealed record Goal(Disturbance Disturbance, string Name, double? ForAgents, double? ForBuyers);
@@ -43,30 +46,42 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell,
     {
         var database = await server.CreateDatabaseAsync();
         await using var pair = await PaidPair.StartAsync(
-            side => side == "payee" ? ClusterProcesses.Environment(database) : new Dictionary<string, string>(),
+            side => side == "payee" ? ClusterProcesses.Environment(database) : new Dictionary<string, string> { ["HYPERSPACE_MAX_CREDIT"] = "1000" },
             older
         );
+        await pair.AddPayersAsync(Payers - 1);
+        await Task.WhenAll(pair.Payers.Select(pair.OfferAsync));
         await using var processes = await ClusterProcesses.StartAsync(pair, database, older is null ? Standing : 1, older);
-        var (agents, buyers) = (new AgentLoad(pair, _ofAgents), new BuyerLoad(pair, _ofBuyers));
+        var (agents, buyers, own) = (new AgentLoad(pair, _ofAgents), new BuyerLoad(pair, _ofBuyers), new BuyerLoad(pair, _ofAgents, isReversed: true));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task[] load = [EndAfterAsync(agents.RunAsync(stop.Token), _ofAgents), EndAfterAsync(buyers.RunAsync(Buyers, stop.Token), _ofBuyers)];
+        Task[] load =
+        [
+            EndAfterAsync(Task.WhenAll(agents.RunAsync(stop.Token), own.RunAsync(stop.Token)), _ofAgents),
+            EndAfterAsync(buyers.RunAsync(stop.Token), _ofBuyers),
+        ];
         var goals = older is null ? Goals : GoalsOfUpgrades;
         var counts = new int[goals.Length];
         var clock = Stopwatch.StartNew();
-        for (var i = 0; i < AtLeast || clock.Elapsed < duration; i++)
+        for (var i = 0; i < Math.Max(AtLeast, goals.Length) || clock.Elapsed < duration; i++)
         {
             var (disturbance, name, _, _) = goals[i % goals.Length];
             await Task.Delay(Calm, cancellationToken);
+            var member = disturbance is Disturbance.KillMember or Disturbance.LeaveMember ? await processes.BusyMemberAsync() : 0;
             _ofAgents.Begin(disturbance);
             _ofBuyers.Begin(disturbance);
             await (
-                disturbance == Disturbance.Restart ? server.RestartAsync(isCrash: false) : processes.ReplaceAsync(disturbance == Disturbance.Kill)
+                disturbance switch
+                {
+                    Disturbance.Restart => server.RestartAsync(isCrash: false),
+                    Disturbance.Kill or Disturbance.Leave => processes.ReplaceAsync(disturbance == Disturbance.Kill),
+                    _ => processes.ReplaceMemberAsync(member, disturbance == Disturbance.KillMember),
+                }
             ).WaitAsync(cancellationToken);
             counts[i % goals.Length]++;
-            tell(
+            _tell(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{clock.Elapsed.TotalSeconds:0} s: {name}; so far {buyers.Answered} paid calls, {agents.Acknowledged} things recorded"
+                    $"{clock.Elapsed.TotalSeconds:0} s: {name}; {buyers.Answered} calls sold, {own.Answered} bought, {agents.Acknowledged} things recorded"
                 )
             );
         }
@@ -77,6 +92,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell,
         return new LoopReport([
             .. await agents.LossesAsync(),
             .. await buyers.BooksAsync(),
+            .. await own.BooksAsync(),
             .. goals.SelectMany((goal, i) => SilencesOf(goal, counts[i])),
             .. older is null ? [] : UpgradesOf(processes),
         ]);

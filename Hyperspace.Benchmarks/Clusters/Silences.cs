@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 
 namespace Hyperspace.Benchmarks.Clusters;
 
@@ -14,24 +15,34 @@ internal enum Disturbance
     /// <summary>The process that runs it is told to stop.</summary>
     Leave,
 
+    /// <summary>A process that shares the work is killed.</summary>
+    KillMember,
+
+    /// <summary>A process that shares the work is told to stop.</summary>
+    LeaveMember,
+
     /// <summary>Its database restarts.</summary>
     Restart,
 }
 
 /// <summary>The longest time that a caller was without an answer after each kind of disturbance. Safe for concurrent use.</summary>
-internal sealed class Silences
+/// <param name="tell">Told of each long one.</param>
+internal sealed class Silences(Action<string> tell)
 {
+    private static readonly TimeSpan Long = TimeSpan.FromSeconds(1);
+    private readonly Action<string> _tell = tell;
     private readonly Lock _gate = new();
     private readonly Dictionary<Disturbance, TimeSpan> _longest = [];
     private readonly List<Caller> _callers = [];
     private Disturbance _now;
+    private long _since = Stopwatch.GetTimestamp();
 
     /// <summary>Somebody who calls without a pause, and takes the first answer for the begin.</summary>
-    public Caller Add()
+    public Caller Add(string name)
     {
         lock (_gate)
         {
-            var caller = new Caller(this);
+            var caller = new Caller(this, name);
             _callers.Add(caller);
             return caller;
         }
@@ -42,7 +53,7 @@ internal sealed class Silences
     {
         lock (_gate)
         {
-            _now = disturbance;
+            (_now, _since) = (disturbance, Stopwatch.GetTimestamp());
         }
     }
 
@@ -61,7 +72,7 @@ internal sealed class Silences
         }
     }
 
-    internal sealed class Caller(Silences all)
+    internal sealed class Caller(Silences all, string name)
     {
         private long? _last;
 
@@ -80,9 +91,21 @@ internal sealed class Silences
             lock (all._gate)
             {
                 var now = Stopwatch.GetTimestamp();
-                if (_last is { } last && Stopwatch.GetElapsedTime(last, now) is var silence && silence > all._longest.GetValueOrDefault(all._now))
+                var silence = Stopwatch.GetElapsedTime(_last ?? now, now);
+                if (silence > all._longest.GetValueOrDefault(all._now))
                 {
                     all._longest[all._now] = silence;
+                }
+
+                if (silence > Long && all._now != Disturbance.None)
+                {
+                    var after = Stopwatch.GetElapsedTime(all._since, now);
+                    all._tell(
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"  {name}: {silence.TotalSeconds:0.0} s without an answer, until {after.TotalSeconds:0.0} s after it"
+                        )
+                    );
                 }
 
                 _last = now;

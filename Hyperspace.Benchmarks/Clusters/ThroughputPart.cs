@@ -6,18 +6,19 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// Paid calls a second that buyers at another peer get answered by a seller on SQLite, and by sellers of one, two and three processes on PostgreSQL. All run
-/// from the beginning and take turns: the same seller measured a minute later differs by up to two fifths.
+/// Paid calls a second that buyers at three other peers get answered by a seller on SQLite, and by sellers of one, two and three processes on PostgreSQL. All
+/// run from the beginning and take turns: the same seller measured a minute later differs by up to two fifths.
 /// </summary>
 internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
 {
-    private const int Buyers = 16;
+    private const int Buyers = 18;
+    private const int Payers = 3;
     private const int Processes = 3;
     private const int Rounds = 10;
     private const decimal Budget = 900;
     private static readonly TimeSpan Turn = TimeSpan.FromSeconds(3);
 
-    // Meanwhile those that stand by warm up, and the runtime compiles the calls' code again.
+    // Meanwhile the runtime compiles the calls' code again.
     private static readonly TimeSpan Unmeasured = TimeSpan.FromSeconds(15);
 
     /// <summary>The median of each seller's turns.</summary>
@@ -33,17 +34,36 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
                 var settings = database is null ? new() { ["HYPERSPACE_MAX_CREDIT"] = "1000" } : ClusterProcesses.Environment(database);
                 sellers.Add(await PaidPair.StartAsync(side => side == "payee" ? settings : new Dictionary<string, string>()));
                 started.Push(sellers[^1]);
+                await sellers[^1].AddPayersAsync(Payers - 1);
                 if (database is not null)
                 {
-                    started.Push(await ClusterProcesses.StartAsync(sellers[^1], database, others: count - 1));
+                    var processes = await ClusterProcesses.StartAsync(sellers[^1], database, others: count - 1);
+                    started.Push(processes);
+                    await processes.JoinedAsync();
                 }
             }
 
-            var rates = await InTurnsAsync(sellers, cancellationToken);
+            var medians = await InTurnsAsync(sellers, cancellationToken);
+            const string Single = "one process on SQLite";
             return new LoopReport([
                 .. Enumerable
                     .Range(1, Processes)
-                    .Select(count => new Figure($"paid calls, {Buyers} at once, {count} on PostgreSQL", rates[count], "/s", rates[0], "one process on SQLite")),
+                    .Select(count => new Figure(
+                        $"paid calls, {Buyers} at once, {count} on PostgreSQL",
+                        medians[count].PerSecond,
+                        "/s",
+                        medians[0].PerSecond,
+                        Single
+                    )),
+                .. Enumerable
+                    .Range(1, Processes)
+                    .Select(count => new Figure(
+                        $"the gateway's processor time for one, {count} on PostgreSQL",
+                        medians[count].GatewayMs,
+                        "ms",
+                        medians[0].GatewayMs,
+                        Single
+                    )),
             ]);
         }
         finally
@@ -55,9 +75,9 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
         }
     }
 
-    private async Task<IReadOnlyList<double>> InTurnsAsync(List<PaidPair> sellers, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<Rate>> InTurnsAsync(List<PaidPair> sellers, CancellationToken cancellationToken)
     {
-        var rates = sellers.ConvertAll(_ => new List<double>());
+        var rates = sellers.ConvertAll(_ => new List<Rate>());
         for (var round = 0; round <= Rounds; round++)
         {
             tell(round == 0 ? "warming up" : $"round {round} of {Rounds}");
@@ -67,23 +87,26 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
             }
         }
 
-        return rates.ConvertAll(turns => turns.Skip(1).Order().ElementAt(Rounds / 2));
+        return rates.ConvertAll(turns => new Rate(Median(turns.Select(turn => turn.PerSecond)), Median(turns.Select(turn => turn.GatewayMs))));
+
+        static double Median(IEnumerable<double> turns) => turns.Skip(1).Order().ElementAt(Rounds / 2);
     }
 
-    private static async Task<double> CallAsync(PaidPair pair, TimeSpan duration, CancellationToken cancellationToken)
+    private static async Task<Rate> CallAsync(PaidPair pair, TimeSpan duration, CancellationToken cancellationToken)
     {
-        var (clock, answered) = (Stopwatch.StartNew(), 0);
+        var (clock, answered, before) = (Stopwatch.StartNew(), 0, LoopScenario.ProcessorMs(pair.Payee));
         await Task.WhenAll(
             Enumerable
                 .Range(0, Buyers)
                 .Select(async buyer =>
                 {
                     // One for all would reach the most steps of a session.
-                    var session = await pair.BeginAsync(Budget);
+                    var payer = pair.Payers[buyer % Payers];
+                    var session = await pair.BeginAsync(Budget, payer);
                     while (clock.Elapsed < duration)
                     {
                         cancellationToken.ThrowIfCancellationRequested();
-                        var result = (await pair.InvokeAsync(session, buyer))!;
+                        var result = (await pair.InvokeAsync(session, buyer, payer: payer))!;
                         if (!result["ok"]!.GetValue<bool>())
                         {
                             throw new InvalidOperationException(result.ToJsonString());
@@ -93,6 +116,8 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
                     }
                 })
         );
-        return answered / clock.Elapsed.TotalSeconds;
+        return new Rate(answered / clock.Elapsed.TotalSeconds, (LoopScenario.ProcessorMs(pair.Payee) - before) / answered);
     }
+
+    private sealed record Rate(double PerSecond, double GatewayMs);
 }

@@ -83,10 +83,7 @@ internal static class ClusterCommand
     private static Command Status()
     {
         var database = new DatabaseOption();
-        return new Command(
-            "status",
-            "List the processes of the peer: which one runs it, where the others reach it, and how many calls of MCP servers run where."
-        )
+        return new Command("status", "List the processes of the peer: which one runs it, which share its work, and how many calls each runs and has served.")
         {
             database.Url,
             database.Cluster,
@@ -112,7 +109,7 @@ internal static class ClusterCommand
                 }
                 else
                 {
-                    Print.Table(rows, ["state", "host", "process", "listen", "calls", "since"]);
+                    Print.Table(rows, ["state", "host", "process", "listen", "calls", "served", "since"]);
                 }
 
                 return members.Any(m => m.IsActive && !m.IsSilent) ? 0 : 1;
@@ -126,11 +123,13 @@ internal static class ClusterCommand
             ["state"] =
                 member.IsSilent ? "silent"
                 : member.IsActive ? "runs the peer"
+                : member.IsMember ? "shares the work"
                 : "stands by",
             ["host"] = member.Host,
             ["process"] = member.ProcessId,
             ["listen"] = member.Address,
             ["calls"] = member.Calls,
+            ["served"] = member.Served,
             ["since"] = member.Since,
         };
 

@@ -32,9 +32,8 @@ internal sealed class DatabaseOption
         new("--cluster-listen")
         {
             Description =
-                "With --cluster: while this process runs the peer, have those that stand by connect to HOST:PORT, as they reach this machine. Agents "
-                + "beside them can use the API then, and they run tools of stateless MCP servers (environment: HYPERSPACE_CLUSTER_LISTEN; "
-                + "default: a free port on the private network that leads to the database; off: nowhere).",
+                "With --cluster: the other processes reach this one at HOST, on PORT and the next port. By it they share the peer's work and its API "
+                + "(environment: HYPERSPACE_CLUSTER_LISTEN; default: free ports on the private network that leads to the database; off: nowhere).",
         };
 
     /// <summary>What was given; null: no database.</summary>

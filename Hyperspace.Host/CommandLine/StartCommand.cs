@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Takeover;
 using Hyperspace.Client;
+using Hyperspace.Host.Logs;
 
 namespace Hyperspace.Host.CommandLine;
 
@@ -46,7 +47,12 @@ internal static class StartCommand
 
                 while (true)
                 {
-                    await using var peer = await PeerProcess.StartAsync(peerOptions, port, options.ReadLog(parsed), stop.Token, StandBy);
+                    await using var peer = await StartAsync(peerOptions, port, options.ReadLog(parsed), stop.Token);
+                    if (peer is null)
+                    {
+                        return 0;
+                    }
+
                     BackgroundPeer.Remember(peerOptions.DataDirectory, [.. parsed.Tokens.Select(t => t.Value).SkipWhile(t => t != Name).Skip(1)]);
                     Announce(peer, parsed.GetValue(CommonOptions.Json));
                     await peer.RunAsync(stop.Token);
@@ -93,8 +99,25 @@ internal static class StartCommand
         return 0;
     }
 
-    private static void StandBy(PeerMember? active) =>
-        Console.Error.WriteLine($"Standing by: {(active is null ? "another process" : $"process {active.ProcessId} on {active.Host}")} runs this peer.");
+    /// <summary>Null when the process was stopped while it stood by, which is how such a one ends.</summary>
+    private static async Task<PeerProcess?> StartAsync(PeerOptions options, int port, LogSettings log, CancellationToken stop)
+    {
+        var hasStoodBy = false;
+        try
+        {
+            return await PeerProcess.StartAsync(options, port, log, stop, active =>
+            {
+                hasStoodBy = true;
+                Console.Error.WriteLine(
+                    $"Standing by: {(active is null ? "another process" : $"process {active.ProcessId} on {active.Host}")} runs this peer."
+                );
+            });
+        }
+        catch (CommandException) when (hasStoodBy && stop.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
 
     private static void Announce(PeerProcess peer, bool json)
     {

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Cluster.Sharding;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
@@ -69,8 +70,11 @@ internal static class HealthChecks
                 return HealthCheckResult.Unhealthy("It was not started.");
             }
 
-            // Of sessions there are many: one that was never begun answers as well.
-            object question = key == typeof(ActorKeys.Sessions) ? new SessionCommands.Get(new SessionId("health")) : new CheckPart();
+            // Of sessions there are many: one that was never begun answers as well. In a cluster it may be at a member, without which the peer works.
+            object question =
+                key != typeof(ActorKeys.Sessions) ? new CheckPart()
+                : services.GetRequiredService<PeerOptions>().Cluster is null ? new SessionCommands.Get(new SessionId("health"))
+                : GetCurrentRegions.Instance;
             return await part.Ask<object>(question, Timeout.InfiniteTimeSpan, stop) switch
             {
                 PartChecked { Problem: { } problem } => HealthCheckResult.Degraded(problem),

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Contracts;
 using Hyperspace.Host.JsonRpc;
 
@@ -17,7 +18,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry)
         object reply;
         try
         {
-            reply = await actor.Ask<object>(message, timeout ?? DefaultTimeout, cancellationToken);
+            reply = await actor.AskEntityAsync(message, timeout ?? DefaultTimeout, cancellationToken);
         }
         catch (AskTimeoutException)
         {

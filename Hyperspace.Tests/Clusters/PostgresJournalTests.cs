@@ -38,6 +38,30 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         Assert.Null(Journals.WhyNotWritable(peer.Engine.Options, Journals.Payments));
     }
 
+    [ThoroughFact]
+    public async Task A_reader_misses_no_event_that_another_process_commits_after_a_later_one()
+    {
+        await using var peer = await PeerAsync();
+        var database = peer.Engine.Options.Database!;
+        await using var slow = await PostgresConnection.OpenAsync(PostgresConnection.Text(database.Url));
+        await using var transaction = await slow.BeginTransactionAsync();
+        await using var write = slow.Command(
+            $"""
+            SELECT hyperspace.hold_term({database.Term}, false);
+            INSERT INTO hyperspace.journal (created, deleted, persistence_id, sequence_number, message) VALUES (0, false, 'slow', 1, '')
+            """
+        );
+        await write.ExecuteNonQueryAsync();
+        await BeginAsync(peer.Engine, new SessionId("quick"));
+
+        using var journal = Journals.Read(peer.Engine.Options, Journals.Default);
+        var reading = Task.Run(() => journal.Read(0, 10));
+        await using var waiting = slow.Command("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted");
+        await Eventually.TrueAsync(async () => reading.IsCompleted || (long)(await waiting.ExecuteScalarAsync())! > 0);
+        await transaction.CommitAsync();
+        Assert.Equal(["slow", "session-quick"], (await reading).Select(row => row.PersistenceId));
+    }
+
     [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]

@@ -11,7 +11,7 @@ namespace Hyperspace.Tests.Engine;
 
 /// <summary>
 /// The real engine in a host of its own: SQLite journals in a temporary directory that
-/// is deleted at the end.
+/// is deleted at the end. Every message is serialized, as far as <see cref="LocalMessages"/> says.
 /// <code>
 /// await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(), services => services.AddSingleton(…));
 /// var view = await engine.Get&lt;ActorKeys.Sessions&gt;().Ask&lt;SessionView&gt;(new SessionCommands.Get(id), EngineFixture.Timeout);
@@ -107,6 +107,12 @@ internal sealed class EngineFixture : IAsyncDisposable
         builder.Services.AddAkka("hyperspace", (akka, provider) =>
         {
             akka.WithHyperspaceEngine(Options, provider.GetRequiredService<ILoggerFactory>());
+            if (Options.Cluster is null)
+            {
+                // In a cluster those that are not local cross a connection.
+                akka.AddHocon(LocalMessages.Settings, HoconAddMode.Prepend);
+            }
+
             _configure(akka);
         });
         _host = builder.Build();

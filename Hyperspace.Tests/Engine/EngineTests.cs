@@ -197,7 +197,11 @@ public class EngineTests(ITestOutputHelper output)
                 9001,
                 new JournalFormat().Map<Added, Int64Value>("added:1", e => new Int64Value { Value = e.By }, m => new Added(m.Value))
             )
-            .WithEntities<Counters>("counters", (_, _, _) => id => Props.Create(() => new Counter(id)), EntityExtensions.IdOf<ICounterMessage>(m => m.Id));
+            .WithShardedEntities<Counters>(
+                "counters",
+                (_, _, _) => id => Props.Create(() => new Counter(id)),
+                EntityExtensions.IdOf<ICounterMessage>(m => m.Id)
+            );
 
     private interface ICounterMessage
     {

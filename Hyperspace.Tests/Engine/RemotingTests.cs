@@ -93,6 +93,17 @@ public class RemotingTests
     }
 
     [Fact]
+    public async Task A_process_goes_on_when_one_that_it_dials_is_not_of_its_peer()
+    {
+        static PeerOptions Listening(PeerOptions options) => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) };
+        await using var engine = await EngineFixture.StartAsync(_ => { }, options: Listening);
+        await using var stranger = await EngineFixture.StartAsync(_ => { }, options: Listening);
+        var there = engine.System.ActorSelection($"{Cluster.Get(stranger.System).SelfAddress}/user/members");
+        await Assert.ThrowsAsync<ActorNotFoundException>(() => there.ResolveOne(StrangersTimeout));
+        Assert.Null(CoordinatedShutdown.Get(engine.System).ShutdownReason);
+    }
+
+    [Fact]
     public void The_certificate_is_kept_and_readable_by_its_owner_only()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-certificate-");

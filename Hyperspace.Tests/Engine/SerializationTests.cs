@@ -6,6 +6,7 @@ using Akka.Actor;
 using Akka.Serialization;
 using Google.Protobuf;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -18,13 +19,13 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
 {
     private readonly KnownTypesHyperionSerializer _serializer = shared.Serializer;
 
-    public static TheoryData<string> Records => [.. KnownTypes.Records.Select(type => type.FullName!)];
+    public static TheoryData<string> Records => [.. KnownTypes.All.Select(type => type.FullName!)];
 
     [Theory]
     [MemberData(nameof(Records))]
-    public void Every_record_of_the_contracts_comes_back_as_it_was(string name)
+    public void Every_record_that_may_cross_comes_back_as_it_was(string name)
     {
-        var type = typeof(Refusal).Assembly.GetType(name, throwOnError: true)!;
+        var type = KnownTypes.All.Single(known => known.FullName == name);
         for (var seed = 1; seed <= 3; seed++)
         {
             var message = Sample(type, seed);
@@ -98,7 +99,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
 
             try
             {
-                Assert.Contains(_serializer.FromBinary(bytes, typeof(object)).GetType(), KnownTypes.Records);
+                Assert.Contains(_serializer.FromBinary(bytes, typeof(object)).GetType(), (IEnumerable<Type>)KnownTypes.All);
             }
             catch (SerializationException)
             {
@@ -110,9 +111,9 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     [Fact]
     public async Task In_the_engine_messages_go_through_hyperion_and_strangers_through_nothing()
     {
-        await using var engine = await EngineFixture.StartAsync(_ => { });
+        await using var engine = await EngineFixture.StartAsync(_ => { }, options: options => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) });
         var serialization = engine.System.Serialization;
-        foreach (var type in KnownTypes.Records)
+        foreach (var type in KnownTypes.All)
             Assert.IsType<KnownTypesHyperionSerializer>(serialization.FindSerializerForType(type));
 
         Assert.Throws<SerializationException>(() => serialization.Serialize(new Stranger()));
@@ -131,6 +132,8 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     private static object Sample(Type type, int seed)
     {
         var inner = Nullable.GetUnderlyingType(type) ?? type;
+        if (inner == typeof(object) || inner == typeof(IClusterMessage))
+            return new MoneyEarned(Amount.MicroUsdc((ulong)seed));
         if (inner == typeof(string))
             return $"text {seed} ö";
         if (inner == typeof(Currency))
@@ -145,6 +148,13 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
             return Enumerable.Range(0, 20 * seed).Select(i => (byte)i).ToArray();
         if (inner == typeof(bool))
             return seed % 2 == 1;
+        if (inner.IsArray)
+        {
+            var one = Array.CreateInstanceFromArrayType(inner, 1);
+            one.SetValue(Sample(inner.GetElementType()!, seed), 0);
+            return one;
+        }
+
         if (inner.IsEnum)
             return Enum.GetValues(inner).GetValue(seed % Enum.GetValues(inner).Length)!;
         if (inner.IsPrimitive)

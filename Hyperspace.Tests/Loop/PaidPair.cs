@@ -16,6 +16,7 @@ internal sealed class PaidPair : IAsyncDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-pair-");
     private readonly int _payeePort = FreePort();
 
+    private readonly List<ChildPeer> _otherPayers = [];
     private readonly Func<string, IReadOnlyDictionary<string, string>>? _environment;
     private readonly string? _payeeProgram;
 
@@ -25,6 +26,9 @@ internal sealed class PaidPair : IAsyncDisposable
     public CountingTool Tool { get; }
 
     public ChildPeer Payer { get; private set; } = null!;
+
+    /// <summary><see cref="Payer"/>, and those of <see cref="AddPayersAsync"/>.</summary>
+    public IReadOnlyList<ChildPeer> Payers => [Payer, .. _otherPayers];
 
     /// <summary>The process that runs the payee; set it when another one has taken over.</summary>
     public ChildPeer Payee { get; set; } = null!;
@@ -53,7 +57,15 @@ internal sealed class PaidPair : IAsyncDisposable
         await pair.StartPayeeAsync();
         pair.Proxy = hasProxy ? new SilentProxy(Multiaddr.Parse(pair.Payee.Listen)) : null;
         await pair.StartPayerAsync();
-        var registered = await pair.Payee.Api.CallAsync(
+        pair.ToolId = await pair.OfferAsync(pair.Payee);
+        await pair.FindToolAsync(pair.Payer);
+        return pair;
+    }
+
+    /// <summary>Has a peer sell <see cref="Tool"/>, and returns its id there.</summary>
+    public async Task<string> OfferAsync(ChildPeer seller)
+    {
+        var registered = await seller.Api.CallAsync(
             "tool.register",
             new JsonObject
             {
@@ -62,14 +74,26 @@ internal sealed class PaidPair : IAsyncDisposable
                 ["capabilities"] = new JsonArray("count"),
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["price"] = Price,
-                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = pair.Tool.Url.ToString() },
+                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = Tool.Url.ToString() },
             }
         );
-        pair.ToolId = registered!["toolId"]!.GetValue<string>();
-        await pair.UntilAsync("the payer finds the tool", async () =>
-            (await pair.Payer.Api.CallAsync("tool.discover", new JsonObject { ["capabilities"] = new JsonArray("count") }))!.AsArray().Count > 0
-        );
-        return pair;
+        return registered!["toolId"]!.GetValue<string>();
+    }
+
+    /// <summary>Further peers that pay, each over a channel of its own.</summary>
+    public async Task AddPayersAsync(int count)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            var name = $"payer-{Payers.Count + 1}";
+            _otherPayers.Add(
+                await ChildPeer.StartAsync(
+                    new ChildPeerOptions(name, Path.Combine(_directory.FullName, name), Bootstrap: Payee.Listen) { Environment = EnvironmentOf("payer") },
+                    default
+                )
+            );
+            await FindToolAsync(_otherPayers[^1]);
+        }
     }
 
     public async Task StartPayeeAsync() =>
@@ -107,11 +131,18 @@ internal sealed class PaidPair : IAsyncDisposable
         }
     }
 
-    public async Task<string> BeginAsync(decimal budget) =>
-        (await Payer.Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = budget } }))!["id"]!.GetValue<string>();
+    public async Task<string> BeginAsync(decimal budget, ChildPeer? payer = null) =>
+        (await (payer ?? Payer).Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = budget } }))!["id"]!.GetValue<string>();
 
-    public Task<JsonNode?> InvokeAsync(string sessionId, int number, int timeoutMs = 60_000, string? fail = null, string? key = null) =>
-        Payer.Api.CallAsync(
+    public Task<JsonNode?> InvokeAsync(
+        string sessionId,
+        int number,
+        int timeoutMs = 60_000,
+        string? fail = null,
+        string? key = null,
+        ChildPeer? payer = null
+    ) =>
+        (payer ?? Payer).Api.CallAsync(
             "tool.invoke",
             new JsonObject
             {
@@ -189,12 +220,21 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Payer.DisposeAsync();
+        foreach (var payer in Payers)
+        {
+            await payer.DisposeAsync();
+        }
+
         await Payee.DisposeAsync();
         await Tool.DisposeAsync();
         await (Proxy?.DisposeAsync() ?? ValueTask.CompletedTask);
         _directory.Delete(recursive: true);
     }
+
+    private Task FindToolAsync(ChildPeer payer) =>
+        UntilAsync("the payer finds the tool", async () =>
+            (await payer.Api.CallAsync("tool.discover", new JsonObject { ["capabilities"] = new JsonArray("count") }))!.AsArray().Count > 0
+        );
 
     private IReadOnlyDictionary<string, string> EnvironmentOf(string side) => _environment?.Invoke(side) ?? new Dictionary<string, string>();
 

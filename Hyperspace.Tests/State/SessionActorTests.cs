@@ -166,6 +166,28 @@ public class SessionActorTests
     }
 
     [Fact]
+    public async Task In_a_cluster_a_payment_by_hand_whose_process_has_ended_is_settled_by_its_channel()
+    {
+        var channels = new ConcurrentDictionary<string, PaymentStatus> { ["r"] = new("r", PaymentOutcome.Accepted, Micro(10)) };
+        var asked = new ConcurrentQueue<string>();
+        await using var engine = await EngineFixture.StartAsync(
+            builder =>
+                builder
+                    .WithSessions(new SessionOptions { PaymentTimeout = TimeSpan.FromMilliseconds(50) })
+                    .WithActors(
+                        (system, registry) =>
+                            registry.Register<ActorKeys.PayerChannels>(system.ActorOf(Props.Create(() => new KnowingChannels(channels, asked))))
+                    ),
+            options: options => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) }
+        );
+        await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
+        await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "call", Micro(5), "peer/tool", "c"));
+        await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "r", Micro(10), $"{StepKinds.Payment}:peer", "c"));
+        Assert.Equal(Micro(5), (await EventuallyView(engine, v => v.Budget.Spent == Micro(10))).Budget.Reserved);
+        Assert.DoesNotContain("call", asked);
+    }
+
+    [Fact]
     public async Task What_may_be_given_back_is_asked_for_until_the_channel_knows_also_after_a_restart()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus> { ["r"] = new("r", PaymentOutcome.Accepted, Micro(10)) { MayBeRefunded = true } };
@@ -246,12 +268,16 @@ public class SessionActorTests
             builder.WithSessions(new SessionOptions { IdleAfter = TimeSpan.FromMilliseconds(150) })
         );
         foreach (var id in new[] { "idle", "busy" })
+        {
             await Ask<SessionView>(engine, new SessionCommands.Begin(new SessionId(id), null, Micro(100), null));
-        await Ask<Reserved>(engine, new SessionCommands.Reserve(new SessionId("busy"), "r", Micro(10), "a", null));
+            await Ask<Reserved>(engine, new SessionCommands.Reserve(new SessionId(id), "r", Micro(10), "a", null));
+        }
+
         var busy = await Find(engine, "busy");
         var idle = await Find(engine, "idle");
         var stopped = new TaskCompletionSource();
         engine.System.ActorOf(Props.Create(() => new Watcher(idle, stopped)));
+        await Ask<SessionView>(engine, new SessionCommands.Release(new SessionId("idle"), "r", Work()));
         await stopped.Task.WaitAsync(EngineFixture.Timeout);
 
         // It has been idle for as long, and its reservation is neither lost nor taken for a crash's.

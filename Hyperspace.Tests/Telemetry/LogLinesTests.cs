@@ -82,6 +82,7 @@ public class LogLinesTests
                     [
                         "Hyperspace.Actors.Engine",
                         "Hyperspace.Actors.Identity",
+                        "Hyperspace.Actors.MemberExtensions",
                         "Hyperspace.Actors.PeerExtensions",
                         "Hyperspace.Actors.PeerFormats",
                         "Hyperspace.Actors.Takeover",

@@ -6,6 +6,9 @@ namespace Hyperspace.Actors.Engine.Postgres;
 /// <summary>Connections to a peer's database, and what their failures mean.</summary>
 internal static class PostgresConnection
 {
+    /// <summary>What the journals' connections of a cluster's member call themselves.</summary>
+    public const string Member = "hyperspace member";
+
     private const int MaxPooled = 20;
 
     /// <summary>
@@ -15,7 +18,8 @@ internal static class PostgresConnection
     /// <param name="url">The database.</param>
     /// <param name="isPooled">False for a connection that holds a lock: it ends when it is closed.</param>
     /// <param name="seconds">How long a connection may take.</param>
-    public static string Text(DatabaseUrl url, bool isPooled = true, int seconds = 5)
+    /// <param name="name">What the server shows as its application.</param>
+    public static string Text(DatabaseUrl url, bool isPooled = true, int seconds = 5, string name = "hyperspace")
     {
         var settings = new NpgsqlConnectionStringBuilder
         {
@@ -25,7 +29,7 @@ internal static class PostgresConnection
             Username = url.User ?? Environment.UserName,
             Password = url.Password,
             RootCertificate = url.SslRootCertificate,
-            ApplicationName = "hyperspace",
+            ApplicationName = name,
             Timeout = seconds,
             CommandTimeout = 15,
             Pooling = isPooled,

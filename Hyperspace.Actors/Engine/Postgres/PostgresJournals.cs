@@ -6,9 +6,9 @@ namespace Hyperspace.Actors.Engine.Postgres;
 /// <summary>The journals and snapshot stores of <see cref="Journals"/> in PostgreSQL. Who took the lease has made the tables.</summary>
 internal static class PostgresJournals
 {
-    public static AkkaConfigurationBuilder WithPostgresJournals(this AkkaConfigurationBuilder builder, DatabaseOptions database)
+    public static AkkaConfigurationBuilder WithPostgresJournals(this AkkaConfigurationBuilder builder, DatabaseOptions database, bool isMember)
     {
-        var connection = PostgresConnection.Text(database.Url);
+        var connection = isMember ? PostgresConnection.Text(database.Url, name: PostgresConnection.Member) : PostgresConnection.Text(database.Url);
         var payments = new PostgresStore(connection, database.Term, Journals.Payments);
         var stores = new JournalStores<PostgresStore>(payments, new PostgresStore(connection, database.Term, Journals.Default));
         return stores.AddTo<PostgresJournal, PostgresSnapshots>(builder).AddSetup(PostgresOutcomes.Of(payments));

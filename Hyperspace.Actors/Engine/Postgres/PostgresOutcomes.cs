@@ -50,6 +50,7 @@ internal static class PostgresOutcomes
 
             """;
 
+    // Processes that write at the same moment count from the same total, and leave to each other what they forget: each of them may fill the room.
     private static (string Insert, string Forget) Statements(string table) =>
         (
             $"""
@@ -57,8 +58,9 @@ internal static class PostgresOutcomes
             VALUES ($1, $2 + coalesce((SELECT total FROM {table} ORDER BY number DESC LIMIT 1), 0), $3, $4, $5)
             """,
             $"""
-            DELETE FROM {table} WHERE number IN (SELECT number FROM {table} ORDER BY number LIMIT $1)
-            AND (created < $2 OR total <= (SELECT total FROM {table} ORDER BY number DESC LIMIT 1) - $3)
+            DELETE FROM {table} WHERE number IN (
+                SELECT number FROM {table} WHERE number IN (SELECT number FROM {table} ORDER BY number LIMIT $1)
+                AND (created < $2 OR total <= (SELECT total FROM {table} ORDER BY number DESC LIMIT 1) - $3) FOR UPDATE SKIP LOCKED)
             """
         );
 }

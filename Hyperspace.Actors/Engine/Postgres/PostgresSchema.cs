@@ -9,7 +9,7 @@ internal static class PostgresSchema
     /// <summary>Held by the process that runs the peer, by a connection of its own.</summary>
     public const long PeerLock = 0x6879_7065_7201;
 
-    /// <summary>Shared by all writes; a new term waits until no earlier one writes.</summary>
+    /// <summary>Shared by all writes. A new term waits by it until no earlier one writes, and a reader until a gap in a journal is final.</summary>
     public const long TermLock = 0x6879_7065_7202;
 
     /// <summary>The code of a write that belongs to an earlier term.</summary>
@@ -75,6 +75,13 @@ internal static class PostgresSchema
     private const string Calls =
         "SET LOCAL lock_timeout = '3s'; ALTER TABLE hyperspace.processes ADD COLUMN calls integer NOT NULL DEFAULT 0, ADD COLUMN address text";
 
+    // The cluster that the process which runs the peer has founded, and who is in it.
+    private const string Members = """
+        SET LOCAL lock_timeout = '3s';
+        ALTER TABLE hyperspace.processes ADD COLUMN gateway text, ADD COLUMN term bigint, ADD COLUMN build text, ADD COLUMN settings text,
+        ADD COLUMN is_member boolean NOT NULL DEFAULT false, ADD COLUMN served bigint NOT NULL DEFAULT 0
+        """;
+
     // One row: how far the clock of the process that runs the peer is ahead of the database's, and how far clocks before it had come.
     private const string Clock = """
         CREATE TABLE hyperspace.clock (is_clock boolean PRIMARY KEY DEFAULT true CHECK (is_clock), ahead_ms bigint, signed_ms bigint NOT NULL DEFAULT 0);
@@ -121,6 +128,7 @@ internal static class PostgresSchema
                     ("hyperspace.large_outcomes", "outcome", PostgresOutcomes.Schema),
                     ("hyperspace.clock", "ahead_ms", Clock),
                     ("hyperspace.store_rows", "content", RowTable.Schema),
+                    ("hyperspace.processes", "gateway", Members),
                 ]
         )
         {

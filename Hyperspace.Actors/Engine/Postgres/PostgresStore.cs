@@ -15,8 +15,8 @@ internal sealed record PostgresWrite(string Sql, string Again, IReadOnlyList<obj
 }
 
 /// <summary>
-/// A journal in PostgreSQL with one writer, whose waiting writes share a commit: the places in the journal are in the order of the commits, so that a reader
-/// misses none. A database that is away for a moment, as when it restarts, is waited for, and what it may have taken before is not written twice.
+/// A process's writer of a journal in PostgreSQL, whose waiting writes share a commit. A database that is away for a moment, as when it restarts, is waited
+/// for, and what it may have taken before is not written twice.
 /// </summary>
 /// <param name="connection">Of <see cref="PostgresConnection.Text"/>.</param>
 /// <param name="term">This process's, of <see cref="DatabaseOptions.Term"/>.</param>

@@ -44,6 +44,17 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
         }
     }
 
+    /// <summary>Has all wait where their channel is next.</summary>
+    public void HandTo(IActorRef region)
+    {
+        foreach (var (wait, replyTo) in _waiting.Values)
+        {
+            region.Tell(wait, replyTo);
+        }
+
+        _waiting.Clear();
+    }
+
     /// <summary>A waiter's time is up.</summary>
-    public sealed record Overdue(long Id);
+    public sealed record Overdue(long Id) : INoSerializationVerificationNeeded;
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -102,7 +103,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         var views = new List<TView>();
         foreach (var some in questions.Chunk(ChannelsAskedAtOnce))
         {
-            var answers = await Task.WhenAll(some.Select(question => region.Ask<object>(question, ChannelLimits.AskTimeout)));
+            var answers = await Task.WhenAll(some.Select(question => region.AskEntityAsync(question, ChannelLimits.AskTimeout)));
             views.AddRange(answers.OfType<TView>());
         }
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Google.Protobuf;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -229,7 +230,7 @@ internal sealed partial class ChannelRpc(
     private Task<object> AskAsync(object question, CancellationToken cancellationToken) => AskAsync(payeeChannels, question, cancellationToken);
 
     private static Task<object> AskAsync(IActorRef actor, object question, CancellationToken cancellationToken) =>
-        actor.Ask<object>(question, ChannelLimits.AskTimeout, cancellationToken);
+        actor.AskEntityAsync(question, ChannelLimits.AskTimeout, cancellationToken);
 
     private static ChannelId IdOf(ByteString channelId) =>
         channelId.Length == ChannelIds.Size

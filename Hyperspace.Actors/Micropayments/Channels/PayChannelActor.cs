@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Persistence;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -52,6 +53,11 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         });
         Command<StopEntity>(_ =>
         {
+            if (!_isStopping && Cluster is not null)
+            {
+                HandOver();
+            }
+
             _isStopping = true;
             StopWhenWritten();
         });
@@ -70,11 +76,29 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     /// <summary>How many requests the state remembers.</summary>
     protected abstract int RememberedRequests { get; }
 
+    /// <summary>The cluster in which it may move; null: there is none.</summary>
+    protected PeerCluster? Cluster { get; } = PeerCluster.Of(Context.System);
+
     private Func<TState, object> SnapshotOf { get; }
 
     private Func<TState, object, TState> ApplyTo { get; }
 
     protected abstract void Recovered();
+
+    /// <summary>It stops, and may go on in another process: tells its region what is to be done there.</summary>
+    protected abstract void HandOver();
+
+    protected override void PreStart()
+    {
+        Cluster?.DeferringEntities.TryAdd(Self, true);
+        base.PreStart();
+    }
+
+    protected override void PostStop()
+    {
+        Cluster?.DeferringEntities.TryRemove(Self, out _);
+        base.PostStop();
+    }
 
     /// <summary>
     /// Applies an event now, writes it with the next group, and then runs <paramref name="then"/>; without one it runs as soon as all

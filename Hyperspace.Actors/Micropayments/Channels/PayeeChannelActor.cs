@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -46,12 +47,8 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         )
     {
         (_payee, _registry) = (payee, registry);
-        Command<PayeeChannelCommands.Accept>(accept =>
-        {
-            var decision = State.Decide(accept);
-            ChannelFaults.Hit(ChannelFaults.PayeeAccepting);
-            PersistAndReply(decision);
-        });
+        Command<PayeeChannelCommands.Accept>(Accept);
+        Command<ICallCommand>(command => Cluster!.Inbound.Receive(command, Sender));
         Command<PayeeChannelCommands.Take>(take => PersistAndReply(State.Decide(take)));
         Command<PayeeChannelCommands.Spend>(spend => PersistAndReply(State.Decide(spend)));
         Command<MeteringCommands.Meter>(meter => PersistAndReply(State.Decide(meter)));
@@ -100,6 +97,17 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         CloseInEscrow();
     }
 
+    protected override void HandOver()
+    {
+        var channels = _registry.Get<ActorKeys.PayeeChannels>();
+        if (State.Phase == ChannelPhase.Closing)
+        {
+            channels.Tell(new PayeeChannelCommands.Get(State.ChannelId, null), ActorRefs.NoSender);
+        }
+
+        _waiters?.HandTo(channels);
+    }
+
     protected override void Written(object happened)
     {
         ChannelFaults.HitAfter(happened);
@@ -107,16 +115,16 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         switch (happened)
         {
             case PayeeChannelEvents.VoucherTaken taken:
-                PeerTelemetry.Earned(AmountOf(taken.PriceMicro));
+                Context.System.Report(new MoneyEarned(AmountOf(taken.PriceMicro)));
                 break;
             case PayeeChannelEvents.Spent spent:
-                PeerTelemetry.Earned(AmountOf(spent.AmountMicro));
+                Context.System.Report(new MoneyEarned(AmountOf(spent.AmountMicro)));
                 break;
             case PayeeChannelEvents.Metered metered:
-                PeerTelemetry.Earned(AmountOf(metered.AmountMicro));
+                Context.System.Report(new MoneyEarned(AmountOf(metered.AmountMicro)));
                 break;
             case PayeeChannelEvents.Refunded refunded:
-                PeerTelemetry.Returned(AmountOf(refunded.AmountMicro));
+                Context.System.Report(new MoneyReturned(AmountOf(refunded.AmountMicro)));
                 break;
             case PayeeChannelEvents.Opened opened:
                 Log.Info("{0} opened the channel {1} to pay this peer", opened.PayerPeerId, State.ChannelId);
@@ -132,6 +140,20 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
             default:
                 break;
         }
+    }
+
+    private void Accept(PayeeChannelCommands.Accept accept)
+    {
+        // The channel has moved since the call came. It would take the run for one of this process, where a repeated call would run again.
+        if (accept.ForRun && Sender.Path.Address.HasGlobalScope)
+        {
+            Sender.Tell(new Refusal(ErrorCodes.PeerUnreachable, "The peer has just moved the channel to another of its processes; call again."));
+            return;
+        }
+
+        var decision = State.Decide(accept);
+        ChannelFaults.Hit(ChannelFaults.PayeeAccepting);
+        PersistAndReply(decision);
     }
 
     private Amount AmountOf(ulong micro) => new(micro, Currency.Parse(State.Terms!.Currency));

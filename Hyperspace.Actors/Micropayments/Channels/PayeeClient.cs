@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -7,7 +8,7 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>The payer's calls to a payee: <c>channel.*</c>. A call that fails is a value: the reply, or why there is none.</summary>
-internal sealed class PayeeClient(IRpc rpc, TimeSpan deadline)
+internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
 {
     /// <summary>Asks for the terms on which the payee is paid, on a chain or (0) as it prefers, and for this peer's channels, if that is given.</summary>
     public Task<(ChannelTermsReply? Reply, string? Failure)> TermsAsync(string payeePeerId, string currency, ulong chainId, ChannelsQuery? channels = null) =>
@@ -68,7 +69,7 @@ internal sealed class PayeeClient(IRpc rpc, TimeSpan deadline)
     {
         try
         {
-            var frame = await rpc.CallUnaryAsync(PeerId.Parse(peer), method, request.ToByteArray(), deadline).ConfigureAwait(false);
+            var frame = await call(PeerId.Parse(peer), method, request.ToByteArray(), deadline).ConfigureAwait(false);
 
             // What nobody here knows would be journalled with the terms of a channel.
             return (parser.WithDiscardUnknownFields(true).ParseFrom(frame.Span), null);

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -81,6 +82,21 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
         RefusePostponed(new Refusal(ErrorCodes.Internal, "The channel stopped before that was begun. Try again."));
         base.PostStop();
+    }
+
+    protected override void HandOver()
+    {
+        var channels = _registry.Get<ActorKeys.PayerChannels>();
+        if (!IsIdle)
+        {
+            // Nobody may ask for it, and what it has begun must go on.
+            channels.Tell(new PayerChannelCommands.Get(State.ChannelKey), ActorRefs.NoSender);
+        }
+
+        while (_waiting.TryTake(out var pay, out var sender))
+        {
+            channels.Tell(pay, sender);
+        }
     }
 
     protected override void Recovered()

@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -95,7 +96,7 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
 
         try
         {
-            return await sessions.Ask<object>(message, Timeout).ConfigureAwait(false);
+            return await sessions.AskEntityAsync(message, Timeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

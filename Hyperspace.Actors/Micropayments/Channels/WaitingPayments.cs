@@ -13,6 +13,12 @@ internal sealed class WaitingPayments(TimeProvider time, TimeSpan maxWait)
 
     public bool TryAdd(PayerChannelCommands.Pay pay, IActorRef sender)
     {
+        // It is told again when a process that might have had it is gone.
+        if (_payments.Any(waiting => waiting.Pay.RequestId == pay.RequestId && waiting.Sender.Equals(sender)))
+        {
+            return true;
+        }
+
         if (_payments.Count >= ChannelLimits.MaxWaiting)
         {
             return false;

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
@@ -37,7 +38,7 @@ internal sealed record FetchServices(
 
         try
         {
-            return await sessions.Ask<object>(message, SessionTimeout).ConfigureAwait(false);
+            return await sessions.AskEntityAsync(message, SessionTimeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

@@ -7,16 +7,12 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Other processes' tools of this same peer, as the cluster replicates them.</summary>
-internal delegate Task<IReadOnlyList<ToolDefinition>> ReplicatedTools(CancellationToken cancellationToken);
-
 /// <summary>Carries a <see cref="DiscoveryPlan"/> out: asks tier after tier, each within its share of the time.</summary>
 internal sealed class ToolDiscovery(
     PeerServices peer,
     ToolCatalog catalog,
     CapabilityStore store,
     CapabilityFetcher fetcher,
-    ReplicatedTools replicated,
     IActorRef gossip,
     IActorRef? matrix
 )
@@ -38,7 +34,7 @@ internal sealed class ToolDiscovery(
 
         var tiers = new List<DiscoveryTier>();
         var started = peer.Time.GetTimestamp();
-        await TierAsync(Tiers.Registry, command.Timeout, token => AskRegistryAsync(plan, token)).ConfigureAwait(false);
+        await TierAsync(Tiers.Registry, command.Timeout, _ => AskRegistryAsync(plan)).ConfigureAwait(false);
         if (!plan.IsSatisfied)
         {
             await TierAsync(Tiers.Dht, Left() * RoutingShare, token => AskRoutingAsync(plan, token)).ConfigureAwait(false);
@@ -97,10 +93,10 @@ internal sealed class ToolDiscovery(
         }
     }
 
-    private async Task AskRegistryAsync(DiscoveryPlan plan, CancellationToken cancellationToken)
+    private Task AskRegistryAsync(DiscoveryPlan plan)
     {
         plan.Add(Tiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
-        plan.Add(Tiers.Registry, catalog.Self, await replicated(cancellationToken).ConfigureAwait(false));
+        return Task.CompletedTask;
     }
 
     private async Task AskRoutingAsync(DiscoveryPlan plan, CancellationToken cancellationToken)

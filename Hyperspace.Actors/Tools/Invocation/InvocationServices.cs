@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts;
@@ -21,7 +22,8 @@ internal sealed class InvocationServices(
     IShownPrices prices,
     OutcomeCache outcomes,
     CallLog log,
-    IReadOnlyActorRegistry registry
+    IReadOnlyActorRegistry registry,
+    PeerCluster? cluster
 )
 {
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
@@ -32,6 +34,9 @@ internal sealed class InvocationServices(
     public PeerServices Peer => peer;
 
     public ToolCatalog Catalog => catalog;
+
+    /// <summary>The cluster in which sessions and channels may move; null: there is none.</summary>
+    public PeerCluster? Cluster => cluster;
 
     /// <summary>Is told of calls.</summary>
     public CallLog Log => log;
@@ -120,7 +125,7 @@ internal sealed class InvocationServices(
 
         try
         {
-            return await actor.Ask<object>(message, timeout).ConfigureAwait(false);
+            return await actor.AskEntityAsync(message, timeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

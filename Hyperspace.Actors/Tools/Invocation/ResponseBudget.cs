@@ -6,7 +6,9 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// </summary>
 internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long maxBytesPerCaller = 64 * 1024 * 1024)
 {
-    private const int Large = 64 * 1024;
+    /// <summary>Fewer bytes are not counted.</summary>
+    public const int Large = 64 * 1024;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _callers = new(StringComparer.Ordinal);
     private long _bytes;

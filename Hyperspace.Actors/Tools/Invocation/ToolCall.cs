@@ -21,6 +21,10 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     private readonly DateTimeOffset _startedAt = services.Peer.Time.GetUtcNow();
     private readonly long _started = services.Peer.Time.GetTimestamp();
 
+    // In a cluster: keeps the channel that pays for it in its process.
+    private IDisposable? _channel;
+    private string? _reserved;
+
     protected InvocationServices Services => services;
 
     protected ToolCommands.Invoke Command => command;
@@ -79,6 +83,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         }
         finally
         {
+            services.Cluster?.RunningCalls.TryRemove(_reserved ?? "", out _);
+            _channel?.Dispose();
             activity?.Dispose();
         }
 
@@ -107,8 +113,16 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     protected void BeginAnew() => RequestId = NewRequestId();
 
     /// <summary>Sets the amount aside; a refusal when the session doesn't let it.</summary>
-    protected async Task<Refusal?> ReserveAsync(Amount amount, string? channelKey) =>
-        await services
+    protected async Task<Refusal?> ReserveAsync(Amount amount, string? channelKey)
+    {
+        if (services.Cluster is { } cluster)
+        {
+            cluster.RunningCalls.TryRemove(_reserved ?? "", out _);
+            cluster.RunningCalls[_reserved = RequestId] = true;
+            _channel ??= channelKey is null ? null : await cluster.UseOf<ActorKeys.PayerChannels>().BeginAsync(channelKey, default).ConfigureAwait(false);
+        }
+
+        return await services
             .AskSessionAsync(
                 new SessionCommands.Reserve(command.SessionId, RequestId, amount, command.ToolId.Value, channelKey, Fingerprint)
                 {
@@ -119,9 +133,19 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         {
             Reserved => null,
             Refusal { Code: ErrorCodes.Conflict } refusal when command.IdempotencyKey is not null => _overtaken = refusal,
+            Refusal { Code: ErrorCodes.PaymentPending } late => Withdraw(late),
             Refusal refusal => refusal,
             var other => new Refusal(ErrorCodes.Internal, $"The session answered with {other.GetType().Name}."),
         };
+    }
+
+    /// <summary>The session has not answered: should it make the reservation yet, nobody would end it. Nobody waits for it a second time.</summary>
+    private Refusal Withdraw(Refusal late)
+    {
+        var step = Step(Amount.Zero(Currency.Usdc), ok: false, $"{late.Code}: {late.Message}", null);
+        _ = services.AskSessionAsync(new SessionCommands.Release(command.SessionId, RequestId, step));
+        return late;
+    }
 
     /// <summary>Traces a call that failed before anything was reserved.</summary>
     protected async Task<Refusal> RefuseTracedAsync(Refusal refusal) =>
@@ -248,63 +272,4 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             CutText.ToLength(command.Params, TraceCharacters),
             output is null ? null : CutText.ToLength(output, TraceCharacters)
         );
-}
-
-/// <summary>A call of a tool of this peer: no payment, no wire.</summary>
-internal sealed class LocalToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, string name)
-    : ToolCall(services, command, requestId)
-{
-    private bool _isPrivate;
-
-    protected override string StepKind => _isPrivate ? StepKinds.Private : StepKinds.Tool;
-
-    protected override async Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping)
-    {
-        // Whoever can repeat a call gets its answer then: the tool runs to its end.
-        using var whole = CancellationTokenSource.CreateLinkedTokenSource(Command.IdempotencyKey is null ? deadline : stopping);
-        whole.CancelAfter(Services.Catalog.FindOwn(name) is { } tool ? Services.Catalog.Runners.For(tool.Provider).LongestRun : ToolLimits.RunTime);
-        answer(await RunAsync(whole.Token).ConfigureAwait(false));
-    }
-
-    private async Task<object> RunAsync(CancellationToken deadline)
-    {
-        try
-        {
-            var (tool, refusal) = await BeginLocalAsync(name, streams: false, deadline).ConfigureAwait(false);
-            if (tool is null)
-            {
-                return refusal!;
-            }
-
-            var (runner, free) = (Services.Catalog.Runners.For(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
-            var configuration = ConfigurationOf(tool);
-            var asked = runner.WithCaller(Command.Params.Length == 0 ? "{}" : Command.Params, Services.Catalog.Self);
-            var call = new PricedCall(new CallKey(Services.Catalog.Self.ToString(), RequestId), new ToolPrice(free));
-            var run = await runner.RunAsync(tool.Definition, configuration, asked, call, deadline).ConfigureAwait(false);
-            return await CommitAsync(run, free, receipt: null).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
-        {
-            return await ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>A tool for this peer's own agents reads the caller's folder, when the call names one.</summary>
-    private string ConfigurationOf(RegisteredTool tool)
-    {
-        var configuration = tool.Provider.Configuration;
-        if (!Services.Catalog.Local.Contains(tool))
-        {
-            return configuration;
-        }
-
-        var settings = StrictJson.ParseNode(configuration)!.AsObject();
-        _isPrivate = settings[ToolFolders.IsPrivate]?.GetValue<bool>() ?? false;
-        if (Command.Folder is { } folder)
-        {
-            settings["folder"] = folder;
-        }
-
-        return settings.ToJsonString();
-    }
 }

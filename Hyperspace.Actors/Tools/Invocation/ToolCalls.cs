@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Threading.Channels;
-using Akka.Event;
 using Google.Protobuf;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -20,7 +19,7 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>What every call of this peer's tools from outside goes through before it is paid, whichever way it came.</summary>
-internal sealed class ToolCalls(PeerServices peer, ToolCatalog catalog, EventStream events, CallLog log)
+internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallServed> report, CallLog log)
 {
     private const int MaxRequest = 2 * 1024 * 1024;
     private const int MaxRequestId = 128;
@@ -166,9 +165,8 @@ internal sealed class ToolCalls(PeerServices peer, ToolCatalog catalog, EventStr
     /// <summary>As above, for a stream.</summary>
     public void Served(RegisteredTool tool, PayerId? caller, Amount earned, TimeSpan duration, string? error)
     {
-        PeerTelemetry.Record(PeerTelemetry.ServedCalls, tool.Definition.Name, error, duration);
         log.Served(tool.Definition.Name, caller, earned, error, duration);
-        events.Publish(new CallServed(tool.Definition.Name, caller, earned, error is null, duration, error));
+        report(new CallServed(tool.Definition.Name, caller, earned, error is null, duration, error));
     }
 
     /// <summary>Runs a tool that streams into a queue, which it completes; returns the tool's error.</summary>

@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Hosting;
 using Google.Protobuf;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
@@ -15,12 +15,11 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// The provider's side: serves <c>tool.invoke</c> and <c>capabilities.get</c>. Everything that can refuse a call without
+/// The provider's side: serves <c>tool.invoke</c>. Everything that can refuse a call without
 /// running it is asked before money is taken; what a voucher paid for is run once it is journalled, and only once.
 /// </summary>
 internal sealed partial class ToolInvokeHandler(
     ToolCalls calls,
-    OwnRecord own,
     IReadOnlyActorRegistry registry,
     OutcomeCache outcomes,
     PaidRuns paidRuns,
@@ -30,28 +29,43 @@ internal sealed partial class ToolInvokeHandler(
 {
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Serves <c>capabilities.get</c>.</summary>
-    public async IAsyncEnumerable<ReadOnlyMemory<byte>> CapabilitiesAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    /// <summary>The runs that were paid for; those that are sold over HTTP count among them.</summary>
+    public PaidRuns PaidRuns => paidRuns;
+
+    /// <summary>The handler of a process.</summary>
+    public static ToolInvokeHandler Of(
+        ToolCalls calls,
+        IReadOnlyActorRegistry registry,
+        OutcomeCache outcomes,
+        ResponseBudget underway,
+        TimeProvider time,
+        ILoggingAdapter log
+    )
     {
-        await calls.StartedAsync(cancellationToken).ConfigureAwait(false);
-        yield return own.Current().Bytes;
+        var (paid, free) = (new PaidRuns(outcomes, time, Defect), new PaidRuns(outcomes, time, Defect, ToolLimits.FreeRuns, arePaid: false));
+        return new ToolInvokeHandler(calls, registry, outcomes, paid, free, underway);
+
+        void Defect(Exception defect) => log.Error(defect, "A tool that was called from outside failed in a way that is a defect");
     }
+
+    /// <summary>The frame that refuses a call before it is looked at; null: it may begin.</summary>
+    /// <param name="counted">What <see cref="ToolCalls.TryBeginAsync"/> gave.</param>
+    /// <param name="underway">The answers that are on their way.</param>
+    /// <param name="caller">Who calls.</param>
+    public static byte[]? Objection(IDisposable? counted, ResponseBudget underway, string caller) =>
+        counted is null ? Refused(ToolCalls.Stopping)
+        : underway.IsFullFor(caller) ? Refused(ErrorCodes.RateLimited, "Large answers to earlier calls have not arrived yet; read them, then call again.")
+        : null;
 
     /// <summary>Serves <c>tool.invoke</c>.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var request = ToolCalls.Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId);
         using var counted = await calls.TryBeginAsync(cancellationToken).ConfigureAwait(false);
-        if (counted is null)
-        {
-            yield return Refused(ToolCalls.Stopping);
-            yield break;
-        }
-
         var caller = call.Caller.ToString();
-        if (underway.IsFullFor(caller))
+        if (Objection(counted, underway, caller) is { } busy)
         {
-            yield return Refused(ErrorCodes.RateLimited, "Large answers to earlier calls have not arrived yet; read them, then call again.");
+            yield return busy;
             yield break;
         }
 
@@ -249,9 +263,9 @@ internal sealed partial class ToolInvokeHandler(
         }
     }
 
-    private static ReadOnlyMemory<byte> Refused(Refusal refusal) => Refused(refusal.Code, refusal.Message);
+    private static byte[] Refused(Refusal refusal) => Refused(refusal.Code, refusal.Message);
 
-    private static ReadOnlyMemory<byte> Refused(string code, string message) =>
+    private static byte[] Refused(string code, string message) =>
         Frame(
             new ToolInvocationFrame
             {
@@ -259,7 +273,7 @@ internal sealed partial class ToolInvokeHandler(
             }
         );
 
-    private static ReadOnlyMemory<byte> Refused(VoucherRefused refused)
+    private static byte[] Refused(VoucherRefused refused)
     {
         var standing = refused.Standing is { } channel ? ChannelRpc.Standing(channel) : null;
         return Frame(
@@ -275,5 +289,5 @@ internal sealed partial class ToolInvokeHandler(
         );
     }
 
-    private static ReadOnlyMemory<byte> Frame(ToolInvocationFrame frame) => frame.ToByteArray();
+    private static byte[] Frame(ToolInvocationFrame frame) => frame.ToByteArray();
 }

@@ -15,10 +15,12 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// <param name="registry">Where the agents are found.</param>
 internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 {
+    public const string TypeName = "agent";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public string Type => "agent";
+    public string Type => TypeName;
 
     public TimeSpan LongestRun => ToolLimits.WorkTime;
 

@@ -41,9 +41,11 @@ internal sealed record LocalTool(string Name, string Description, IReadOnlyList<
 /// <summary>Provider type "builtin": <c>{"tool": NAME, …}</c>.</summary>
 internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunner
 {
+    public const string TypeName = "builtin";
+
     private readonly Dictionary<string, IBuiltinTool> _tools = tools.ToDictionary(t => t.Name, StringComparer.Ordinal);
 
-    public string Type => "builtin";
+    public string Type => TypeName;
 
     public string? SchemaOf(string configuration)
     {

@@ -33,6 +33,17 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
 
     public string Type => "http";
 
+    /// <summary>Whether a tool's URL means another server on each machine.</summary>
+    public static bool IsOnThisMachine(string configuration)
+    {
+        using var document = StrictJson.Parse(configuration);
+        var url = UrlOf(document.RootElement)!;
+        return url.IsLoopback
+            || url.Host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
+            || url.Host.EndsWith(".internal", StringComparison.OrdinalIgnoreCase) && url.Host.StartsWith("host.", StringComparison.OrdinalIgnoreCase)
+            || url.Host is "0.0.0.0" or "[::]";
+    }
+
     public Refusal? Accept(string configuration)
     {
         using var document = StrictJson.Parse(configuration);

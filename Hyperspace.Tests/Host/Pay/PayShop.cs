@@ -127,9 +127,9 @@ internal sealed class PayShop : IAsyncDisposable
         };
         var outcomes = new OutcomeCache(PaidOutcomes.Of(_engine.System));
         var calls = new ToolCalls(
-            new PeerServices(null!, options, null!, null!, null!, null!, TimeProvider.System, null!),
+            new Provider(null!, options, null!, TimeProvider.System),
             catalog,
-            new EventStream(false),
+            _ => { },
             new CallLog(NullLogger.Instance, TimeProvider.System)
         );
         var registry = (IReadOnlyActorRegistry)_engine.Services.GetService(typeof(IReadOnlyActorRegistry))!;

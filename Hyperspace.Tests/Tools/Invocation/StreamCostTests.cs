@@ -49,7 +49,7 @@ public sealed class StreamCostTests : PatientTestKit
             State = new ToolRegistryState(ToolRegistryState.Empty.Tools.Add("tell", Tool), ToolRegistryState.Empty.Servers),
         };
         var services = new PeerServices(ChannelPair.Payee, new PeerOptions { DataDirectory = "" }, null!, null!, null!, null!, TimeProvider.System, null!);
-        var calls = new ToolCalls(services, catalog, new EventStream(false), new CallLog(NullLogger.Instance, TimeProvider.System));
+        var calls = new ToolCalls(services, catalog, _ => { }, new CallLog(NullLogger.Instance, TimeProvider.System));
         var request = new ToolStreamRequest
         {
             RequestId = "s",

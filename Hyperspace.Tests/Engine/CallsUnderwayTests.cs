@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Engine;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Hyperspace.Tests.Tools;
+namespace Hyperspace.Tests.Engine;
 
 public class CallsUnderwayTests
 {

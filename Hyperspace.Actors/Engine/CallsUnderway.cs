@@ -1,6 +1,6 @@
-namespace Hyperspace.Actors.Tools.Invocation;
+namespace Hyperspace.Actors.Engine;
 
-/// <summary>The calls from outside that are being served: a peer that stops ends them before what they need. Safe for concurrent use.</summary>
+/// <summary>Calls that are being served: a process that stops ends them before what they need. Safe for concurrent use.</summary>
 internal sealed class CallsUnderway
 {
     private readonly Lock _gate = new();

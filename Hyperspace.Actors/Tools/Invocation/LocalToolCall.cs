@@ -1,0 +1,66 @@
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>A call of a tool of this peer: no payment, no wire.</summary>
+internal sealed class LocalToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, string name)
+    : ToolCall(services, command, requestId)
+{
+    private bool _isPrivate;
+
+    protected override string StepKind => _isPrivate ? StepKinds.Private : StepKinds.Tool;
+
+    protected override async Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping)
+    {
+        // Whoever can repeat a call gets its answer then: the tool runs to its end.
+        using var whole = CancellationTokenSource.CreateLinkedTokenSource(Command.IdempotencyKey is null ? deadline : stopping);
+        whole.CancelAfter(Services.Catalog.FindOwn(name) is { } tool ? Services.Catalog.Runners.For(tool.Provider).LongestRun : ToolLimits.RunTime);
+        answer(await RunAsync(whole.Token).ConfigureAwait(false));
+    }
+
+    private async Task<object> RunAsync(CancellationToken deadline)
+    {
+        try
+        {
+            var (tool, refusal) = await BeginLocalAsync(name, streams: false, deadline).ConfigureAwait(false);
+            if (tool is null)
+            {
+                return refusal!;
+            }
+
+            var (runner, free) = (Services.Catalog.Runners.For(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
+            var configuration = ConfigurationOf(tool);
+            var asked = runner.WithCaller(Command.Params.Length == 0 ? "{}" : Command.Params, Services.Catalog.Self);
+            var call = new PricedCall(new CallKey(Services.Catalog.Self.ToString(), RequestId), new ToolPrice(free));
+            var run = await runner.RunAsync(tool.Definition, configuration, asked, call, deadline).ConfigureAwait(false);
+            return await CommitAsync(run, free, receipt: null).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            return await ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A tool for this peer's own agents reads the caller's folder, when the call names one.</summary>
+    private string ConfigurationOf(RegisteredTool tool)
+    {
+        var configuration = tool.Provider.Configuration;
+        if (!Services.Catalog.Local.Contains(tool))
+        {
+            return configuration;
+        }
+
+        var settings = StrictJson.ParseNode(configuration)!.AsObject();
+        _isPrivate = settings[ToolFolders.IsPrivate]?.GetValue<bool>() ?? false;
+        if (Command.Folder is { } folder)
+        {
+            settings["folder"] = folder;
+        }
+
+        return settings.ToJsonString();
+    }
+}

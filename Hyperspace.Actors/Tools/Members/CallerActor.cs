@@ -1,0 +1,21 @@
+using Akka.Actor;
+using Akka.Cluster.Sharding;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
+
+namespace Hyperspace.Actors.Tools.Members;
+
+/// <summary>An entity for each peer that calls without a voucher: its calls are served by the process that has it.</summary>
+internal sealed class CallerActor : HandlerActor
+{
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
+
+    public CallerActor(PeerCluster cluster)
+    {
+        Receive<ICallCommand>(command => cluster.Inbound.Receive(command, Sender));
+        Receive<ReceiveTimeout>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
+        Receive<StopEntity>(_ => Context.Stop(Self));
+    }
+
+    protected override void PreStart() => SetReceiveTimeout(IdleTimeout);
+}

@@ -1,0 +1,66 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
+using Akka.Hosting;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Schemas;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Tools.Members;
+
+/// <summary>How the processes of a cluster share the calls of other peers.</summary>
+internal static class MemberToolsExtensions
+{
+    /// <summary>The region of those who call without a voucher.</summary>
+    public static AkkaConfigurationBuilder WithCallers(this AkkaConfigurationBuilder builder) =>
+        builder.WithShardedEntities<CallerActor>(
+            "callers",
+            (system, _, _) => _ => ActorProps.Of(() => new CallerActor(PeerCluster.Of(system)!)),
+            message => message is ICallCommand call && !ChannelIds.IsText(call.EntityId) ? call.EntityId : null
+        );
+
+    /// <summary>
+    /// At a member: serves the calls that the gateway hands to it. Needs <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/> and
+    /// <see cref="TimeProvider"/> among the services.
+    /// </summary>
+    public static AkkaConfigurationBuilder WithMemberTools(this AkkaConfigurationBuilder builder) =>
+        builder
+            .WithActors(
+                (system, registry, resolver) =>
+                {
+                    var peer = new Provider(
+                        resolver.GetService<PeerIdentity>(),
+                        resolver.GetService<PeerOptions>(),
+                        resolver.GetService<HybridClock>(),
+                        resolver.GetService<TimeProvider>()
+                    );
+                    var cluster = PeerCluster.Of(system)!;
+                    var http = new HttpRunner(new SignedRequests(peer.Identity, peer.Time));
+                    system.CloseAtEnd(http.Dispose);
+
+                    // An address of this machine means the gateway's, where the tool was registered.
+                    var isBesideGateway = cluster.GatewayAddress!.Host == Cluster.Get(system).SelfAddress.Host;
+                    var runners = new ToolRunners([
+                        new GatewayRunner(cluster, http.Type, http, configuration => isBesideGateway || !HttpRunner.IsOnThisMachine(configuration)),
+                        new GatewayRunner(cluster, AgentRunner.TypeName, new AgentRunner(registry)),
+                        new GatewayRunner(cluster, BuiltinRunner.TypeName),
+                        new GatewayRunner(cluster, McpRunner.TypeName),
+                        new GatewayRunner(cluster, A2aRunner.TypeName),
+                    ]);
+                    var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
+                    var news = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
+                    var (log, outcomes) = (Logging.GetLogger(system, typeof(ToolInvokeHandler)), new OutcomeCache(PaidOutcomes.Of(system)));
+                    var calls = new ToolCalls(peer, catalog, system.Report, news);
+                    var handler = ToolInvokeHandler.Of(calls, registry, outcomes, new ResponseBudget(), peer.Time, log);
+                    InvocationRouter.Serve(cluster, handler, new RegistryCopy(system, catalog), peer.Options.Database?.Status, peer.Time);
+                }
+            )
+            .WithCallers();
+}

@@ -1,0 +1,235 @@
+using System.Text.Json.Nodes;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Cluster.Sharding;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Host;
+using Hyperspace.Host.Backups;
+using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Logs;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Tests.Loop;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Tests.Clusters;
+
+/// <summary>
+/// A gateway, its members and other peers in this process, so that a test can look where an entity is. Each has an actor system of its own; they share only
+/// their connections and PostgreSQL. The gateway and each other peer sell <see cref="Tool"/>.
+/// </summary>
+internal sealed class LocalCluster : IAsyncDisposable
+{
+    public const decimal Price = 0.001m;
+
+    // Each new entity is at a member unless that has more shards, or the entity's shard has its place already.
+    private const int Attempts = 8;
+    private readonly TemporaryDirectories _directories = new();
+    private readonly Stack<IAsyncDisposable> _started = new();
+    private PeerOptions _options = null!;
+
+    public CountingTool Tool { get; private set; } = null!;
+
+    /// <summary>The address of the gateway's database.</summary>
+    public string Database { get; private init; } = "";
+
+    public Peer Gateway { get; private set; } = null!;
+
+    public static async Task<LocalCluster> StartAsync(PostgresServer server, params IReadOnlyList<ChainOptions> chains)
+    {
+        var cluster = new LocalCluster { Database = await server.CreateAsync() };
+        var database = new DatabaseOptions(PostgresServer.Parse(cluster.Database), "shop") { Listen = new ClusterEndpoint("127.0.0.1", 0) };
+        cluster._options = new PeerOptions
+        {
+            DataDirectory = cluster._directories.Next(),
+            Database = database,
+            Chains = chains,
+        };
+        cluster._started.Push(cluster.Tool = await CountingTool.StartAsync());
+        cluster.Gateway = await cluster.StartPeerAsync(cluster._options);
+        return cluster;
+    }
+
+    /// <summary>Has a process try to join.</summary>
+    public Member Invite(Func<PeerOptions, PeerOptions>? differs = null, Func<GatewayEntry, GatewayEntry>? shown = null)
+    {
+        var entry = _options.Database!.Status.Gateway!;
+        var options = _options with
+        {
+            DataDirectory = _directories.Next(),
+            Database = _options.Database with { Status = new ProcessStatus { ActiveGateway = shown?.Invoke(entry) ?? entry } },
+        };
+        ClusterKeys.Read(_options.DataDirectory).WriteTo(options.DataDirectory);
+        var member = new Member(differs?.Invoke(options) ?? options);
+        _started.Push(member);
+        return member;
+    }
+
+    /// <summary>Returns when a member has joined, and all regions of the gateway know of it.</summary>
+    public async Task<Member> JoinAsync()
+    {
+        var member = Invite();
+        await Eventually.TrueAsync(() => member.Status.IsMember, 60);
+        var (sharding, address) = (ClusterSharding.Get(Gateway.System), Cluster.Get(member.System).SelfAddress);
+        foreach (var region in sharding.ShardTypeNames.Select(sharding.ShardRegion))
+        {
+            await Eventually.SeenAsync(
+                () => region.Ask<CurrentRegions>(GetCurrentRegions.Instance, TimeSpan.FromSeconds(20)),
+                known => known.Regions.Contains(address)
+            );
+        }
+
+        return member;
+    }
+
+    /// <summary>Another peer, connected to the gateway.</summary>
+    public Task<Peer> StartOtherAsync() =>
+        StartPeerAsync(
+            new PeerOptions
+            {
+                DataDirectory = _directories.Next(),
+                Bootstrap = [Multiaddr.Parse(Gateway.Process.Listen[0])],
+                Chains = _options.Chains,
+            }
+        );
+
+    /// <summary>Another peer that has paid for one call, over a channel that is at that member.</summary>
+    public Task<Peer> BuyerAtAsync(Member member) => OtherAtAsync(member, "payee-channels", other => other.BuyAsync(Gateway, -Tool.Served - 1));
+
+    /// <summary>Another peer that was paid for one call, over a channel that is at that member.</summary>
+    public Task<Peer> SellerAtAsync(Member member) => OtherAtAsync(member, "payer-channels", other => Gateway.BuyAsync(other, -Tool.Served - 1));
+
+    public async ValueTask DisposeAsync()
+    {
+        while (_started.TryPop(out var part))
+        {
+            await part.DisposeAsync();
+        }
+
+        _directories.Dispose();
+    }
+
+    private async Task<Peer> OtherAtAsync(Member member, string region, Func<Peer, Task<JsonNode>> trade)
+    {
+        for (var i = 0; i < Attempts; i++)
+        {
+            var (other, before) = (await StartOtherAsync(), member.ChannelsOf(region));
+            Assert.True((await trade(other))["ok"]!.GetValue<bool>());
+            if (member.ChannelsOf(region) > before)
+            {
+                return other;
+            }
+        }
+
+        throw new InvalidOperationException($"None of {Attempts} channels is at the member.");
+    }
+
+    private async Task<Peer> StartPeerAsync(PeerOptions options)
+    {
+        var peer = new Peer(await PeerProcess.StartAsync(options, 0, default), ApiClient.ForDataDirectory(options.DataDirectory));
+        _started.Push(peer);
+        await peer.OfferAsync("count", new JsonObject { ["type"] = "http", ["url"] = Tool.Url.ToString() });
+        peer.Session = await peer.BeginAsync();
+        return peer;
+    }
+
+    /// <summary>A whole peer.</summary>
+    internal sealed class Peer(PeerProcess process, ApiClient api) : IAsyncDisposable
+    {
+        public PeerProcess Process => process;
+
+        public ActorSystem System => process.Services.GetRequiredService<ActorSystem>();
+
+        public ReadOnlyMemory<byte> Wallet => process.Services.GetRequiredService<PeerIdentity>().Wallet.Address;
+
+        /// <summary>The session in which it buys.</summary>
+        public string Session { get; set; } = "";
+
+        public async Task<JsonNode> CallAsync(string method, JsonObject? parameters = null) => (await api.CallAsync(method, parameters ?? []))!;
+
+        public Task OfferAsync(string name, JsonObject provider, decimal price = Price, int perTokens = 0) =>
+            CallAsync(
+                "tool.register",
+                new JsonObject
+                {
+                    ["name"] = name,
+                    ["description"] = "Is for sale.",
+                    ["inputSchema"] = new JsonObject { ["type"] = "object" },
+                    ["price"] = price,
+                    ["perTokens"] = perTokens,
+                    ["provider"] = provider,
+                }
+            );
+
+        public async Task<string> BeginAsync() =>
+            (await CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 5 } }))["id"]!.GetValue<string>();
+
+        /// <summary>Calls a tool; the same number again is the same call.</summary>
+        public Task<JsonNode> BuyAsync(Peer seller, int number, string? fail = null, string tool = "count", int timeoutMs = 60_000) =>
+            CallAsync(
+                "tool.invoke",
+                new JsonObject
+                {
+                    ["toolId"] = $"{seller.Process.PeerId}/{tool}",
+                    ["params"] = new JsonObject
+                    {
+                        ["number"] = number,
+                        ["fail"] = fail,
+                        ["query"] = "shards",
+                    },
+                    ["sessionId"] = Session,
+                    ["maxPrice"] = 1,
+                    ["timeoutMs"] = timeoutMs,
+                    ["idempotencyKey"] = $"{number}",
+                }
+            );
+
+        /// <summary>The sum of a field over the channels of a side.</summary>
+        public async Task<decimal> SumAsync(string side, string field) =>
+            (await CallAsync("micropayments.channel.list"))
+                .AsArray()
+                .Where(c => c!["side"]!.GetValue<string>() == side)
+                .Sum(c => c![field]!.GetValue<decimal>());
+
+        public ValueTask DisposeAsync()
+        {
+            api.Dispose();
+            return process.DisposeAsync();
+        }
+    }
+
+    /// <summary>A process that stands by, as far as it is a member.</summary>
+    internal sealed class Member : IAsyncDisposable
+    {
+        private readonly ClusterMember _member;
+
+        public Member(PeerOptions options)
+        {
+            (Status, _member) = (options.Database!.Status, new ClusterMember(options, new LogSettings(LogLevel.Warning), said => Said = said));
+            _member.Begin();
+        }
+
+        public ProcessStatus Status { get; }
+
+        /// <summary>Why it does not join.</summary>
+        public string? Said { get; private set; }
+
+        public IServiceProvider Services => _member.Services!;
+
+        public ActorSystem System => Services.GetRequiredService<ActorSystem>();
+
+        public int ChannelsOf(string region) => PeerCluster.Of(System)!.DeferringEntities.Keys.Count(entity => entity.Path.Elements.Contains(region));
+
+        public async Task<bool> HasSessionAsync(string id) =>
+            (
+                await ClusterSharding.Get(System).ShardRegion("sessions").Ask<CurrentShardRegionState>(GetShardRegionState.Instance, TimeSpan.FromSeconds(20))
+            ).Shards.Any(shard => shard.EntityIds.Contains(id));
+
+        /// <summary>As by SIGTERM.</summary>
+        public Task LeaveAsync() => _member.StopAsync(hasTermEnded: false);
+
+        public ValueTask DisposeAsync() => _member.DisposeAsync();
+    }
+}

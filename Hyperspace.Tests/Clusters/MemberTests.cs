@@ -1,0 +1,214 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Hosting;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Engine.Postgres;
+using Hyperspace.Actors.Reputation;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Transport;
+using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Interop;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Clusters;
+
+/// <summary>Sessions and paying channels at the members of a cluster, what members know of their gateway, and who may be one.</summary>
+[Collection(PostgresCollection.Name)]
+public class MemberTests(PostgresServer server)
+{
+    [ThoroughFact]
+    public async Task A_member_pays_another_peer_through_the_gateway_and_knows_what_that_has_learnt_of_it()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var seller = await cluster.SellerAtAsync(member);
+        Assert.Equal(LocalCluster.Price, (await cluster.Gateway.BuyAsync(seller, 1, fail: "broken"))["refunded"]!.GetValue<decimal>());
+        Assert.Equal(LocalCluster.Price, await seller.SumAsync("payee", "spent"));
+
+        var (original, copy, id) = (
+            cluster.Gateway.Process.Services.GetRequiredService<ITrust>(),
+            member.Services.GetRequiredService<ITrust>(),
+            seller.Process.PeerId
+        );
+        await Eventually.TrueAsync(() => original.HasNegativeEvidence(id) && copy.HasNegativeEvidence(id));
+        Assert.Equal(original.ReputationOf(id), copy.ReputationOf(id), 0.001);
+
+        await member.LeaveAsync();
+        Assert.True((await cluster.Gateway.BuyAsync(seller, 2))["ok"]!.GetValue<bool>());
+        Assert.Equal(2 * LocalCluster.Price, await seller.SumAsync("payee", "spent"));
+    }
+
+    [ThoroughFact]
+    public async Task A_member_reaches_the_mesh_through_the_transport_actors_of_the_gateway()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var actors = member.Services.GetRequiredService<IReadOnlyActorRegistry>();
+        var other = await cluster.StartOtherAsync();
+        var (id, topic) = (other.Process.PeerId, "test/members");
+        await Eventually.SeenAsync(
+            () => actors.Get<ActorKeys.Connections>().Ask<Connections>(new ConnectionCommands.List(), EngineFixture.Timeout),
+            connected => connected.Peers.Any(peer => peer.PeerId == id)
+        );
+        Assert.NotEmpty((await actors.Get<ActorKeys.Dht>().Ask<DhtPeer>(new DhtCommands.FindPeer(id), EngineFixture.Timeout)).Addresses);
+
+        var heard = new ConcurrentQueue<GossipReceived>();
+        var listener = member.System.ActorOf(ActorProps.Of(() => new Collector<GossipReceived>(heard)));
+        actors.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(topic), listener);
+        var gossip = other.Process.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.Gossip>();
+        await Eventually.TrueAsync(async () =>
+        {
+            await gossip.Ask(new GossipCommands.Publish(topic, Guid.NewGuid().ToByteArray()), EngineFixture.Timeout);
+            return heard.Any(message => message.From == id);
+        });
+    }
+
+    [ThoroughTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_call_ends_in_its_session_when_that_has_moved_meanwhile(bool isPaid)
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
+        var seller = isPaid ? await cluster.StartOtherAsync() : gateway;
+        await Eventually.TrueAsync(async () => await member.HasSessionAsync(gateway.Session = await gateway.BeginAsync()));
+        using var gate = cluster.Tool.Close();
+        Task<JsonNode>[] calls = [gateway.BuyAsync(seller, 1), gateway.BuyAsync(seller, 1)];
+        await gate.Reached;
+        await member.LeaveAsync();
+
+        var session = new JsonObject { ["sessionId"] = gateway.Session };
+        Assert.Empty((await gateway.CallAsync("state.get", session.DeepClone().AsObject()))["trace"]!.AsArray());
+        gate.Open();
+        Assert.All(await Task.WhenAll(calls), answer => Assert.Equal("served 1", answer["content"]!.GetValue<string>()));
+        var step = Assert.Single((await gateway.CallAsync("state.get", session))["trace"]!.AsArray())!;
+        Assert.Equal((true, isPaid ? LocalCluster.Price : 0), (step["ok"]!.GetValue<bool>(), step["cost"]!.GetValue<decimal>()));
+    }
+
+    [ThoroughFact]
+    public async Task No_command_is_lost_while_members_come_and_go()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var sessions = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => cluster.Gateway.BeginAsync()));
+        var region = cluster.Gateway.Process.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.Sessions>();
+        LocalCluster.Member member = null!;
+
+        // While shards move to a member, nothing has to be repeated.
+        await WhileAskedAsync(
+            get => region.Ask(get, EngineFixture.Timeout),
+            async () =>
+            {
+                member = await cluster.JoinAsync();
+                await Eventually.TrueAsync(async () => (await Task.WhenAll(sessions.Select(member.HasSessionAsync))).Count(isThere => isThere) >= 5, 60);
+            }
+        );
+        await WhileAskedAsync(get => region.AskEntityAsync(get, EngineFixture.Timeout), member.LeaveAsync);
+
+        async Task WhileAskedAsync(Func<SessionCommands.Get, Task<object>> ask, Func<Task> change)
+        {
+            var changing = Task.Run(change);
+            await Task.WhenAll(
+                sessions.Select(id =>
+                    Task.Run(async () =>
+                    {
+                        while (!changing.IsCompleted)
+                        {
+                            Assert.IsType<SessionView>(await ask(new SessionCommands.Get(new(id))));
+                        }
+                    })
+                )
+            );
+            await changing;
+        }
+    }
+
+    [ThoroughFact]
+    public async Task A_message_that_nobody_handles_causes_no_further_ones()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (system, unhandled) = (cluster.Gateway.System, new ConcurrentQueue<UnhandledMessage>());
+        system.EventStream.Subscribe<UnhandledMessage>(system.ActorOf(ActorProps.Of(() => new Collector<UnhandledMessage>(unhandled))));
+        system.ActorSelection("/user/gateway").Tell("nothing");
+        await Eventually.TrueAsync(() => !unhandled.IsEmpty);
+        await cluster.SellerAtAsync(await cluster.JoinAsync());
+        Assert.DoesNotContain(unhandled, message => message.Message is AllDeadLetters);
+    }
+
+    [ThoroughFact]
+    public async Task A_channel_at_a_member_is_paid_over_by_hand_topped_up_and_closed()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (gateway, seller) = (cluster.Gateway, await cluster.SellerAtAsync(await cluster.JoinAsync()));
+        var channel = (await seller.CallAsync("micropayments.channel.list"))[0]!["channelId"]!.GetValue<string>();
+        JsonObject Of(decimal amount) => new() { ["channelId"] = channel, ["amount"] = amount };
+        await gateway.CallAsync("micropayments.channel.topUp", Of(1));
+        var payment = Of(0.5m);
+        payment["sessionId"] = gateway.Session;
+        await gateway.CallAsync("micropayments.channel.pay", payment);
+        Assert.Equal(0.5m + LocalCluster.Price, await seller.SumAsync("payee", "spent"));
+        await gateway.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel });
+        Assert.Equal(0.5m + LocalCluster.Price, await seller.SumAsync("payee", "settled"));
+    }
+
+    [ThoroughFact]
+    public async Task Channels_on_chain_are_funded_and_closed_by_a_member_in_both_directions()
+    {
+        Skip.If(await LocalChain.WhyMissingAsync() is not null, "There is no local chain.");
+        await using var chain = await LocalChain.StartAsync(808080);
+        await using var cluster = await LocalCluster.StartAsync(server, chain.Options);
+        var member = await cluster.JoinAsync();
+        foreach (var region in (string[])["payer-channels", "payee-channels"])
+        {
+            // Two channels in different shards are at different processes.
+            for (var before = member.ChannelsOf(region); member.ChannelsOf(region) == before; )
+            {
+                var other = await cluster.StartOtherAsync();
+                var (payer, payee) = region == "payer-channels" ? (cluster.Gateway, other) : (other, cluster.Gateway);
+                await chain.GiveAsync(payer.Wallet, 1_000_000);
+                await chain.GiveAsync(payee.Wallet, 1);
+                var held = await chain.TokensOfAsync(payee.Wallet);
+                var open = new JsonObject
+                {
+                    ["payee"] = payee.Process.PeerId,
+                    ["budget"] = 1,
+                    ["chain"] = 808080,
+                };
+                var channel = (await payer.CallAsync("micropayments.channel.open", open))["channelId"]!.GetValue<string>();
+                Assert.True((await payer.BuyAsync(payee, cluster.Tool.Served))["ok"]!.GetValue<bool>());
+                await payer.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel });
+                await Eventually.TrueAsync(async () => await chain.TokensOfAsync(payee.Wallet) == held + 1000, 60);
+                Assert.InRange(cluster.Tool.Served, 1, 16);
+            }
+        }
+    }
+
+    [ThoroughFact]
+    public async Task A_member_that_stops_in_the_midst_of_a_write_holds_nobody_up_for_long()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        await using var stalled = await PostgresConnection.OpenAsync(
+            PostgresConnection.Text(PostgresServer.Parse(cluster.Database), isPooled: false, name: PostgresConnection.Member)
+        );
+        await using var write = stalled.Command("BEGIN; SELECT hyperspace.hold_term(1, false)");
+        await write.ExecuteNonQueryAsync();
+        await Eventually.TrueAsync(async () =>
+            await PostgresServer.QueryAsync<bool>(cluster.Database, $"SELECT pg_try_advisory_xact_lock({PostgresSchema.TermLock})")
+        );
+    }
+
+    [ThoroughFact]
+    public async Task Who_has_another_build_or_other_terms_does_not_join_and_says_why()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (older, dearer) = (cluster.Invite(shown: entry => entry with { Build = "0" }), cluster.Invite(options => options with { MaxCreditMicro = 1 }));
+        var far = cluster.Invite(shown: entry => entry with { Address = entry.Address.Replace("127.0.0.1", "192.0.2.1", StringComparison.Ordinal) });
+        await Eventually.TrueAsync(() => older.Said is not null && dearer.Said is not null && far.Said is not null);
+        Assert.Contains("another build", older.Said, StringComparison.Ordinal);
+        Assert.Contains("--max-credit", dearer.Said, StringComparison.Ordinal);
+        Assert.Contains("--cluster-listen", far.Said, StringComparison.Ordinal);
+        Assert.Single(Akka.Cluster.Cluster.Get(cluster.Gateway.System).State.Members);
+    }
+}

@@ -1,0 +1,77 @@
+using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Engine;
+
+namespace Hyperspace.Tests.Clusters;
+
+/// <summary>Calls between the processes of a peer, here of a gateway to itself.</summary>
+public sealed class ProcessCallsTests : IAsyncLifetime
+{
+    private EngineFixture _engine = null!;
+
+    private PeerCluster Cluster => PeerCluster.Of(_engine.System)!;
+
+    public async Task InitializeAsync() =>
+        _engine = await EngineFixture.StartAsync(_ => { }, options: options => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) });
+
+    public async Task DisposeAsync() => await _engine.DisposeAsync();
+
+    [Fact]
+    public async Task A_cancelled_call_ends_for_its_caller_when_it_has_ended_where_it_runs()
+    {
+        var (cancelled, released) = (new TaskCompletionSource(), new TaskCompletionSource());
+        Cluster.Inbound.HandleOnce<Request>(
+            async (_, stop) =>
+            {
+                await using var told = stop.Register(cancelled.SetResult);
+                await released.Task;
+                return "late";
+            }
+        );
+        using var caller = new CancellationTokenSource();
+        var call = Cluster.Outbound.AskAsync(Cluster.Gateway, new Request(), caller.Token);
+        await caller.CancelAsync();
+        await cancelled.Task.WaitAsync(EngineFixture.Timeout);
+        Assert.False(call.IsCompleted);
+
+        released.SetResult();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.WaitAsync(EngineFixture.Timeout));
+    }
+
+    [Fact]
+    public async Task Failures_keep_their_status_and_defects_tell_nothing()
+    {
+        Cluster.Inbound.HandleOnce<Request>((_, _) => throw new RpcException(RpcStatus.PermissionDenied, "No."));
+        Assert.Equal(RpcStatus.PermissionDenied, (await FailureAsync()).Status);
+
+        Cluster.Inbound.HandleOnce<Request>((_, _) => throw new InvalidOperationException("a secret"));
+        var defect = await FailureAsync();
+        Assert.Equal(RpcStatus.Internal, defect.Status);
+        Assert.DoesNotContain("secret", defect.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Calls_fail_when_their_actor_system_ends()
+    {
+        var begun = new TaskCompletionSource();
+        Cluster.Inbound.Handle<Request>(NeverAsync);
+        var call = FailureAsync();
+        await begun.Task.WaitAsync(EngineFixture.Timeout);
+        await _engine.RestartAsync();
+        Assert.Equal(RpcStatus.Unavailable, (await call).Status);
+
+        async IAsyncEnumerable<object> NeverAsync(Request request, [EnumeratorCancellation] CancellationToken stop)
+        {
+            begun.SetResult();
+            await new TaskCompletionSource().Task.WaitAsync(stop);
+            yield break;
+        }
+    }
+
+    private Task<RpcException> FailureAsync() =>
+        Assert.ThrowsAsync<RpcException>(() => Cluster.Outbound.AskAsync(Cluster.Gateway, new Request(), default).WaitAsync(EngineFixture.Timeout));
+
+    private sealed record Request : IClusterMessage;
+}
