@@ -1,4 +1,4 @@
-# One peer that survives its process: three that stand by for each other, and PostgreSQL for its journals (docs/cluster.md).
+# One peer that survives its process: three that share its work and stand by for each other, and PostgreSQL for its journals (docs/cluster.md).
 #   POSTGRES_PASSWORD=… docker compose -f packaging/docker/compose.cluster.yml up --build
 #   docker compose -f packaging/docker/compose.cluster.yml exec peer-1 hyperspace cluster status
 # The peer's API is in each container: exec peer-2 hyperspace status.

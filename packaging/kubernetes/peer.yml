@@ -1,4 +1,4 @@
-# One peer as two pods, of which one runs it and the other stands by (docs/cluster.md). Before:
+# One peer as two pods, of which one runs it and the other stands by and shares its work (docs/cluster.md). Before:
 #   kubectl create secret generic hyperspace --from-literal=database='postgres://hyperspace:PASSWORD@HOST/peer?sslmode=require' --from-file=keys
 # where keys is written by 'hyperspace identity' and 'hyperspace cluster export keys' on any machine.
 apiVersion: v1
@@ -57,7 +57,7 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
-            # By this the API is in both pods, for agents that run beside the peer in the pod.
+            # By this the pods share the work, and the API is in both. A NetworkPolicy must let them reach each other at 7423 and 7424.
             - { name: HYPERSPACE_CLUSTER_LISTEN, value: "$(POD_IP):7423" }
             - name: HYPERSPACE_DATABASE
               valueFrom:
