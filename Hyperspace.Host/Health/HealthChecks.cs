@@ -53,7 +53,7 @@ internal static class HealthChecks
             .Add(Check("payments", (_, stop) => JournalAsync(options, Journals.Payments, stop)));
         foreach (var (name, key) in Parts)
         {
-            checks.Add(Part(name, key));
+            checks.Add(Part(name, key, options));
         }
 
         return services;
@@ -63,7 +63,7 @@ internal static class HealthChecks
         new(name, services => new Look(stop => look(services, stop)), HealthStatus.Unhealthy, tags: null, CheckTimeout);
 
     /// <summary>A part that answers, whatever it says, works; unless it refuses because of its journal.</summary>
-    private static HealthCheckRegistration Part(string name, Type key) => Check(name, async (services, stop) =>
+    private static HealthCheckRegistration Part(string name, Type key, PeerOptions options) => Check(name, async (services, stop) =>
         {
             if (!services.GetRequiredService<IReadOnlyActorRegistry>().TryGet(key, out var part))
             {
@@ -73,7 +73,7 @@ internal static class HealthChecks
             // Of sessions there are many: one that was never begun answers as well. In a cluster it may be at a member, without which the peer works.
             object question =
                 key != typeof(ActorKeys.Sessions) ? new CheckPart()
-                : services.GetRequiredService<PeerOptions>().Cluster is null ? new SessionCommands.Get(new SessionId("health"))
+                : options.Cluster is null ? new SessionCommands.Get(new SessionId("health"))
                 : GetCurrentRegions.Instance;
             return await part.Ask<object>(question, Timeout.InfiniteTimeSpan, stop) switch
             {

@@ -13,8 +13,8 @@ internal sealed class WaitingPayments(TimeProvider time, TimeSpan maxWait)
 
     public bool TryAdd(PayerChannelCommands.Pay pay, IActorRef sender)
     {
-        // It is told again when a process that might have had it is gone.
-        if (_payments.Any(waiting => waiting.Pay.RequestId == pay.RequestId && waiting.Sender.Equals(sender)))
+        // Who waits for the answer tells it again when a process that might have had it is gone.
+        if (!sender.IsNobody() && _payments.Any(waiting => waiting.Pay.RequestId == pay.RequestId && waiting.Sender.Equals(sender)))
         {
             return true;
         }
