@@ -147,11 +147,12 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
 
     private void StartRound(ulong chainId)
     {
-        if (_state.Ask(chainId) is not { } questions || _nodes.NodeOf(chainId) is not { } node || !_busy.Add(chainId))
+        if (_busy.Contains(chainId) || _state.Ask(chainId) is not { } questions || _nodes.NodeOf(chainId) is not { } node)
         {
             return;
         }
 
+        _busy.Add(chainId);
         Timers.Cancel(chainId);
         QueryAsync(node, questions).PipeTo(Self, failure: e => new RoundFailed(chainId, e));
     }

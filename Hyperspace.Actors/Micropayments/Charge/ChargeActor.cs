@@ -148,7 +148,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
                 }
 
                 break;
-            case Refusal { Code: ErrorCodes.RateLimited }:
+            case Refusal { Code: ErrorCodes.RateLimited } when _settling.Count < MaxSettling:
                 Settle(_state.Served(now));
                 break;
         }
@@ -209,12 +209,12 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             if (--_left == 0)
             {
                 Reply();
-                Written();
+                Written(events);
             }
         });
     }
 
-    private void Written()
+    private void Written(List<object> events)
     {
         if (LastSequenceNr - _snapshotAt >= Math.Max(MinEventsPerSnapshot, _state.Payments.Count) && _events.Count == 0)
         {
@@ -223,7 +223,11 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         }
 
         WatchDue();
-        Settle(_state.Due(_options, _time.GetUtcNow()));
+        if (_settling.Count < MaxSettling)
+        {
+            Settle(_state.DueAfter(events, _options, _time.GetUtcNow()));
+        }
+
         if (_events.Count > 0 || _replies.Count > 0)
         {
             Write();

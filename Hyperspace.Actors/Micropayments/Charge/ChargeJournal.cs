@@ -159,6 +159,7 @@ internal static class ChargeJournal
             {
                 Payments = payments.ToImmutableDictionary(p => p.Authorization.PaymentId, StringComparer.Ordinal),
                 Keys = m.Keys.Aggregate(new RecentRequests<string>(), (keys, k) => keys.With(k.IdempotencyKey, k.PaymentId)),
+                Open = open.Select(p => p.Authorization.PaymentId).ToImmutableHashSet(StringComparer.Ordinal),
                 UnsettledMicro = Sum(open),
                 UnsettledOn = open.GroupBy(p => (p.Authorization.ChainId, p.Authorization.Token)).ToImmutableDictionary(g => g.Key, Sum),
                 SettledMicro = m.SettledMicro,

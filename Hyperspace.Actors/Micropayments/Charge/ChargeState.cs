@@ -76,7 +76,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// <summary>Payments by the idempotency key of their request.</summary>
     public RecentRequests<string> Keys { get; init; } = new();
 
-    /// <summary>Of payments that are still open.</summary>
+    /// <summary>The ids of payments that are still open: few among all that are remembered.</summary>
+    public ImmutableHashSet<string> Open { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
+
+    /// <summary>What those come to.</summary>
     public ulong UnsettledMicro { get; init; }
 
     /// <summary>The same by chain and token, without those that have none.</summary>
@@ -265,18 +268,30 @@ internal sealed record ChargeState(PayerKey PayerKey)
         return served.Aggregate(0UL, (sum, p) => sum + p.Micro) >= options.SettleAtMicro ? served : served.FindAll(p => IsDue(p, options, now));
     }
 
+    /// <summary>
+    /// Of <see cref="Due"/>, at least what these events have made due; what time makes due may be missing. A sale below the threshold costs no look at all
+    /// other payments.
+    /// </summary>
+    public IReadOnlyList<ChargePayment> DueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now) =>
+        UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served))
+            ? Due(options, now)
+            :
+            [
+                .. events
+                    .OfType<ChargeEvents.Served>()
+                    .Select(served => Payments.GetValueOrDefault(served.PaymentId))
+                    .OfType<ChargePayment>()
+                    .Where(p => CanSettle(p, now) && IsDue(p, options, now)),
+            ];
+
     /// <summary>What can be settled: what was served, and whose authorization has begun.</summary>
-    public IEnumerable<ChargePayment> Served(DateTimeOffset now) =>
-        Payments.Values.Where(p =>
-            p is { Settlement: SettlementStatus.Open, IsServed: true } && p.Authorization.ValidAfter < (ulong)(now - ClockSkew).ToUnixTimeSeconds()
-        );
+    public IEnumerable<ChargePayment> Served(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
 
     /// <summary>What nobody was served for, as this peer ended before, and nobody asked for since.</summary>
     public IReadOnlyList<ChargeEvents.GivenBack> Abandoned(PayOptions options, DateTimeOffset now) =>
         [
-            .. Payments
-                .Where(p => p.Value is { Settlement: SettlementStatus.Open, IsServed: false } && !InService.Contains(p.Key) && IsDue(p.Value, options, now))
-                .Select(p => new ChargeEvents.GivenBack(p.Key, "This peer ended before it had served it.", now)),
+            .. Open.Where(id => Payments[id] is { IsServed: false } payment && !InService.Contains(id) && IsDue(payment, options, now))
+                .Select(id => new ChargeEvents.GivenBack(id, "This peer ended before it had served it.", now)),
         ];
 
     public ChargeState Apply(object happened)
@@ -352,14 +367,24 @@ internal sealed record ChargeState(PayerKey PayerKey)
     private ChargeState Opened(ChargeAuthorization authorization)
     {
         var (on, micro) = ((authorization.ChainId, authorization.Token), authorization.Value.MicroUnits);
-        return this with { UnsettledMicro = UnsettledMicro + micro, UnsettledOn = UnsettledOn.SetItem(on, UnsettledOn.GetValueOrDefault(on) + micro) };
+        return this with
+        {
+            Open = Open.Add(authorization.PaymentId),
+            UnsettledMicro = UnsettledMicro + micro,
+            UnsettledOn = UnsettledOn.SetItem(on, UnsettledOn.GetValueOrDefault(on) + micro),
+        };
     }
 
     private ChargeState Closed(ChargeAuthorization authorization)
     {
         var (on, micro) = ((authorization.ChainId, authorization.Token), authorization.Value.MicroUnits);
         var left = UnsettledOn[on] - micro;
-        return this with { UnsettledMicro = UnsettledMicro - micro, UnsettledOn = left == 0 ? UnsettledOn.Remove(on) : UnsettledOn.SetItem(on, left) };
+        return this with
+        {
+            Open = Open.Remove(authorization.PaymentId),
+            UnsettledMicro = UnsettledMicro - micro,
+            UnsettledOn = left == 0 ? UnsettledOn.Remove(on) : UnsettledOn.SetItem(on, left),
+        };
     }
 
     private ChargeState With(string paymentId, Func<ChargePayment, ChargePayment> change) =>
@@ -367,6 +392,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             Payments = Payments.SetItem(paymentId, change(Payments[paymentId])),
         };
+
+    private static bool CanSettle(ChargePayment payment, DateTimeOffset now) =>
+        payment is { Settlement: SettlementStatus.Open, IsServed: true } && payment.Authorization.ValidAfter < (ulong)(now - ClockSkew).ToUnixTimeSeconds();
 
     private static bool IsDue(ChargePayment payment, PayOptions options, DateTimeOffset now) =>
         now - payment.AcceptedAt >= options.SettleAfter || Left(payment, now) <= options.MinValidity + ClockSkew;

@@ -18,13 +18,14 @@ public sealed class ChargeActorTests : IAsyncLifetime
     private readonly Payer _payer = new();
     private EngineFixture _engine = null!;
     private PeerOptions _options = null!;
+    private TimeSpan _checkInterval = TimeSpan.FromMilliseconds(100);
 
     public async Task InitializeAsync() =>
         _engine = await EngineFixture.StartAsync(
             builder =>
                 builder
                     .WithActors((system, registry) => registry.Register<ActorKeys.Chain>(system.ActorOf(_chain.Props)))
-                    .WithCharges(_options, new ChargeTimes { CheckInterval = TimeSpan.FromMilliseconds(100), Await = TimeSpan.FromMilliseconds(100) }),
+                    .WithCharges(_options, new ChargeTimes { CheckInterval = _checkInterval, Await = TimeSpan.FromMilliseconds(100) }),
             options: own =>
                 _options = own with
                 {
@@ -100,6 +101,19 @@ public sealed class ChargeActorTests : IAsyncLifetime
         Assert.Equal(2, _chain.Submitted.Count);
         Assert.All(_chain.Submitted.Values, submit => Assert.Equal((808080UL, 2 + (2 * (4 + (9 * 32)))), (submit.ChainId, submit.Data.Length)));
         Assert.Equal(Amount.MicroUsdc(0), (await ViewAsync()).Unsettled);
+    }
+
+    [Fact]
+    public async Task What_comes_to_the_threshold_waits_for_no_timer()
+    {
+        await _engine.DisposeAsync();
+        _checkInterval = TimeSpan.FromHours(1);
+        await InitializeAsync();
+
+        await BuyAsync(1, 200_000);
+        await BuyAsync(2, 50_000);
+
+        await Eventually.SeenAsync(ViewAsync, view => view.Settled.MicroUnits == 250_000);
     }
 
     [Fact]

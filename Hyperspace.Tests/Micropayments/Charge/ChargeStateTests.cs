@@ -168,6 +168,34 @@ public class ChargeStateTests
     }
 
     [Fact]
+    public void A_sale_below_the_threshold_looks_at_itself_only()
+    {
+        var state = Served(Accepted(Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1), 2, "b"), 2);
+        var (sale, later) = (new ChargeEvents.Served(Id(2), 200, "h"), Now + Options.SettleAfter);
+
+        Assert.Empty(state.DueAfter([sale], Options, Now));
+        Assert.Equal(Id(2), Assert.Single(state.DueAfter([sale], Options, later)).Authorization.PaymentId);
+
+        // The end of one settlement makes room for the next.
+        Assert.Equal(2, state.DueAfter([sale, new ChargeEvents.Settled(Id(9), "0x1", "0")], Options, later).Count);
+    }
+
+    [Property]
+    public void A_sale_leaves_nothing_for_later_that_it_has_made_due(byte sales, bool isAtOnce)
+    {
+        var (state, options) = (new ChargeState(Payer.Key), isAtOnce ? Options with { SettleAfter = TimeSpan.Zero } : Options);
+        for (var n = 1; n <= 1 + (sales % 5); n++)
+        {
+            var (before, sale) = (state.Due(options, Now), new ChargeEvents.Served(Id(n), 200, "h"));
+            state = Accepted(state, n, $"{n}").Apply(sale);
+            var (due, found) = (state.Due(options, Now).ToHashSet(), state.DueAfter([sale], options, Now).ToHashSet());
+
+            Assert.Subset(due, found);
+            Assert.Superset(due.Except(before).ToHashSet(), found);
+        }
+    }
+
+    [Fact]
     public void An_authorization_is_settled_when_it_has_begun()
     {
         var authorization = Payer.Authorization(1, 4000, Now) with { ValidAfter = (ulong)Now.AddMinutes(4).ToUnixTimeSeconds(), ValidBefore = long.MaxValue };
@@ -320,6 +348,7 @@ public class ChargeStateTests
             Assert.Equal(accepted.Values.Aggregate(0UL, (a, b) => a + b), state.UnsettledMicro + state.SettledMicro + state.OwedMicro + givenBack);
             Assert.True(state.UnsettledMicro <= Options.MaxUnsettledMicro || state.Payments.Values.Any(p => p.Attempt > 0));
             Assert.Equal(state.UnsettledMicro, state.UnsettledOn.Values.Aggregate(0UL, (a, b) => a + b));
+            Assert.True(state.Open.SetEquals(state.Payments.Where(p => p.Value.Settlement == SettlementStatus.Open).Select(p => p.Key)));
         }
     }
 
