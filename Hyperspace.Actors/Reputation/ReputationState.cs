@@ -18,20 +18,15 @@ internal sealed class ReputationState
     private const int RatingsAfterEviction = ReputationLimits.Ratings / 8 * 7;
     private readonly ImmutableDictionary<string, PeerExperience> _peers;
     private readonly int _ratings;
+    private readonly HeldReceipts _receipts;
 
-    private ReputationState(
-        string self,
-        int confirmations,
-        ImmutableDictionary<string, PeerExperience> peers,
-        int ratings,
-        ImmutableList<VerifiedReceipt> receipts
-    )
+    private ReputationState(string self, int confirmations, ImmutableDictionary<string, PeerExperience> peers, int ratings, HeldReceipts receipts)
     {
         Self = self;
         Confirmations = confirmations;
         _peers = peers;
         _ratings = ratings;
-        Receipts = receipts;
+        _receipts = receipts;
     }
 
     /// <summary>This peer's id: it trusts itself, and does not rate itself.</summary>
@@ -44,11 +39,11 @@ internal sealed class ReputationState
     public IReadOnlyDictionary<string, PeerExperience> Peers => _peers;
 
     /// <summary>Receipts of this peer's own payments, oldest first.</summary>
-    public ImmutableList<VerifiedReceipt> Receipts { get; }
+    public ImmutableList<VerifiedReceipt> Receipts => _receipts.OldestFirst;
 
     /// <summary>Nothing is known.</summary>
     public static ReputationState Empty(string self, int confirmations) =>
-        new(self, confirmations, ImmutableDictionary.Create<string, PeerExperience>(StringComparer.Ordinal), 0, []);
+        new(self, confirmations, ImmutableDictionary.Create<string, PeerExperience>(StringComparer.Ordinal), 0, HeldReceipts.None);
 
     /// <summary>What is known about a peer.</summary>
     public PeerExperience Of(string peerId) => _peers.GetValueOrDefault(peerId) ?? PeerExperience.Empty;
@@ -94,7 +89,7 @@ internal sealed class ReputationState
             && receipt.Payee == command.PeerId
             && receipt.Content.Payer == Self
             && IsTrue(receipt, command.Paid!, now)
-            && Receipts.TrueForAll(r => r.Content.RequestId != receipt.Content.RequestId || r.Payee != receipt.Payee);
+            && !_receipts.HasOneFor(receipt);
         return command.PeerId == Self
             ? null
             : new CallRecorded(
@@ -216,16 +211,8 @@ internal sealed class ReputationState
     public ReputationState Restored(string peerId, PeerExperience record) => With(peerId, _ => record);
 
     /// <summary>The state with one more receipt, if there is one.</summary>
-    public ReputationState WithReceipt(VerifiedReceipt? receipt)
-    {
-        if (receipt is null)
-        {
-            return this;
-        }
-
-        var receipts = Receipts.Add(receipt);
-        return new ReputationState(Self, Confirmations, _peers, _ratings, receipts.Count > ReputationLimits.Receipts ? receipts.RemoveAt(0) : receipts);
-    }
+    public ReputationState WithReceipt(VerifiedReceipt? receipt) =>
+        receipt is null ? this : new ReputationState(Self, Confirmations, _peers, _ratings, _receipts.With(receipt));
 
     private static bool IsOn(VerifiedReceipt receipt, RatingScope scope, string? id) =>
         scope switch
@@ -261,7 +248,7 @@ internal sealed class ReputationState
                 ? (record.Calls.Count * against) - record.Calls.Against
                 : Math.Clamp(moved, -record.Calls.Against, record.Calls.For);
         var next = With(rating.Ratee, p => p with { Calls = new Tally(p.Calls.For - moved, p.Calls.Against + moved) });
-        return new ReputationState(Self, Confirmations, next._peers, next._ratings, receipts.ToImmutable());
+        return new ReputationState(Self, Confirmations, next._peers, next._ratings, _receipts with { OldestFirst = receipts.ToImmutable() });
     }
 
     /// <summary>
@@ -289,7 +276,7 @@ internal sealed class ReputationState
     {
         var before = Of(peerId);
         var after = change(before);
-        return new ReputationState(Self, Confirmations, _peers.SetItem(peerId, after), _ratings - before.Ratings.Count + after.Ratings.Count, Receipts);
+        return new ReputationState(Self, Confirmations, _peers.SetItem(peerId, after), _ratings - before.Ratings.Count + after.Ratings.Count, _receipts);
     }
 
     private ReputationState Bounded(DateTimeOffset now)
@@ -298,7 +285,7 @@ internal sealed class ReputationState
         if (_peers.Count > ReputationLimits.Peers)
         {
             var forgotten = Eviction.Peers(this, _peers.Count - ReputationLimits.Peers, now).ToList();
-            state = new ReputationState(Self, Confirmations, _peers.RemoveRange(forgotten), _ratings - forgotten.Sum(p => Of(p).Ratings.Count), Receipts);
+            state = new ReputationState(Self, Confirmations, _peers.RemoveRange(forgotten), _ratings - forgotten.Sum(p => Of(p).Ratings.Count), _receipts);
         }
 
         return state._ratings <= ReputationLimits.Ratings

@@ -217,7 +217,6 @@ internal static class SessionJournal
         var open = message.Open.Select(ToRecord).ToImmutableDictionary(reservation => reservation.ReservationId);
         var trace = message.Trace.Select(ToRecord).ToImmutableList();
         var nothing = Amount.Zero(begun.Max.Currency);
-        var keyed = message.Keyed.Select(ToRecord).ToImmutableDictionary(operation => operation.Reserved.IdempotencyKey!, StringComparer.Ordinal);
         return new SessionState
         {
             Begun = begun,
@@ -228,8 +227,6 @@ internal static class SessionJournal
             Completed = [.. message.Completed],
             Trace = trace,
             TraceTextBytes = trace.Sum(SessionLimits.TextBytes),
-            Keyed = keyed,
-            AnswerBytes = keyed.Values.Sum(operation => SessionState.BytesOf(operation.Answer)),
             Guard = new GuardState(
                 Time(message.Guard.WindowStartTicks),
                 message.Guard.WindowCount,
@@ -237,7 +234,7 @@ internal static class SessionJournal
                 message.Guard.Failures
             ),
             Refundable = message.Refundable.ToImmutableDictionary(r => r.ReservationId, r => (r.ChannelKey, r.Step), StringComparer.Ordinal),
-        };
+        }.WithKeyed([.. message.Keyed.Select(ToRecord)]);
     }
 
     private static MoneyV1 ToMessage(Amount amount) => new() { Micro = amount.MicroUnits, Currency = amount.Currency.Code };

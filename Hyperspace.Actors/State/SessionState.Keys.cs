@@ -16,10 +16,23 @@ internal sealed record KeyedOperation(SessionEvents.AmountReserved Reserved, int
 internal sealed partial record SessionState
 {
     /// <summary>They by their keys.</summary>
-    public ImmutableDictionary<string, KeyedOperation> Keyed { get; init; } = ImmutableDictionary.Create<string, KeyedOperation>(StringComparer.Ordinal);
+    public ImmutableDictionary<string, KeyedOperation> Keyed { get; private init; } =
+        ImmutableDictionary.Create<string, KeyedOperation>(StringComparer.Ordinal);
 
     /// <summary>Bytes of the outcomes in <see cref="Keyed"/>.</summary>
-    public int AnswerBytes { get; init; }
+    public int AnswerBytes { get; private init; }
+
+    /// <summary>The keys of those that have an outcome, by their steps: in a long session each call has the oldest give way.</summary>
+    private ImmutableSortedDictionary<int, string> WithOutcome { get; init; } = ImmutableSortedDictionary<int, string>.Empty;
+
+    /// <summary>With the operations of a snapshot.</summary>
+    public SessionState WithKeyed(IReadOnlyList<KeyedOperation> operations) =>
+        this with
+        {
+            Keyed = operations.ToImmutableDictionary(operation => operation.Reserved.IdempotencyKey!, StringComparer.Ordinal),
+            AnswerBytes = operations.Sum(operation => BytesOf(operation.Answer)),
+            WithOutcome = operations.Where(o => o.Answer?.Outcome is not null).ToImmutableSortedDictionary(o => o.Step!.Value, o => o.Reserved.IdempotencyKey!),
+        };
 
     /// <summary>The reply to a recall; null when it must wait for an operation that is under way.</summary>
     public object? Find(SessionCommands.Recall recall)
@@ -82,9 +95,12 @@ internal sealed partial record SessionState
     private SessionState Keep(string key, int step, KeptAnswer? answer)
     {
         var (keyed, bytes) = (Keyed.SetItem(key, Keyed[key] with { Step = step, Answer = answer }), AnswerBytes + BytesOf(answer));
+        var withOutcome = answer?.Outcome is null ? WithOutcome : WithOutcome.SetItem(step, key);
         while (bytes > SessionLimits.AnswersBytes)
         {
-            var (oldest, operation) = keyed.Where(k => k.Value.Answer?.Outcome is not null).MinBy(k => k.Value.Step);
+            var (at, oldest) = withOutcome.First();
+            var operation = keyed[oldest];
+            withOutcome = withOutcome.Remove(at);
             (keyed, bytes) = (keyed.SetItem(oldest, operation with { Answer = Small(operation.Answer!) }), bytes - BytesOf(operation.Answer));
         }
 
@@ -92,6 +108,7 @@ internal sealed partial record SessionState
         {
             Keyed = keyed,
             AnswerBytes = bytes,
+            WithOutcome = withOutcome,
         };
     }
 

@@ -83,6 +83,13 @@ public class SessionKeyTests
         Assert.InRange(session.State!.AnswerBytes, SessionLimits.AnswersBytes - (200 * 1024), SessionLimits.AnswersBytes);
         Assert.Equal(session.State.AnswerBytes, Restored(session.State).AnswerBytes);
 
+        // After a snapshot the same one gives way next.
+        var (snapshot, written) = (Restored(session.State), session.Events.Count);
+        Do(count + 1, text);
+        var continued = session.Events.Skip(written).Aggregate(snapshot, SessionState.Apply);
+        Assert.Null(Assert.IsType<Recalled>(Recall(continued, $"k{count - kept.Count}", "a")).Answer!.Outcome);
+        Assert.Equal(session.State.AnswerBytes, continued.AnswerBytes);
+
         // What is known once, and only too large, is not restored.
         Assert.Equal(default, session.Do(new SessionCommands.Restore(Id, $"k{count}", Work(), Answer("again"))));
 
