@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using System.Net;
 using Hyperspace.Libp2p.Multiformats;
 
@@ -17,14 +18,17 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
     private int _count;
     private long _lastEpoch;
 
-    /// <summary>Peers with a live connection that is not limited.</summary>
+    // Null when a peer has come or gone since it was made.
+    private ReadOnlySet<PeerId>? _connected;
+
+    /// <summary>Peers with a live connection that is not limited. A set, which is made once for each change: callers look single peers up in it.</summary>
     public IReadOnlyCollection<PeerId> Peers
     {
         get
         {
             lock (_gate)
             {
-                return [.. _peers.Where(p => p.Value.Epoch != 0).Select(p => p.Key)];
+                return _connected ??= new ReadOnlySet<PeerId>(_peers.Where(p => p.Value.Epoch != 0).Select(p => p.Key).ToHashSet());
             }
         }
     }
@@ -81,6 +85,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
 
             entry.Epoch = entry.Epoch == 0 && !connection.Limited ? ++_lastEpoch : entry.Epoch;
             _count++;
+            _connected = null;
             return true;
         }
     }
@@ -93,6 +98,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
             if (_peers.TryGetValue(connection.RemotePeer, out var entry) && entry.Connections.Remove(connection))
             {
                 _count--;
+                _connected = null;
                 if (_groups.Remove(connection, out var group) && --_inboundByIp[group] == 0)
                 {
                     _inboundByIp.Remove(group);

@@ -120,7 +120,10 @@ internal sealed partial class PeerConnection
         }
 
         StartFlush(flush);
-        _ticks = _time.CreateTimer(_ => Tick(), null, TickPeriod, TickPeriod);
+
+        // At whole seconds of the clock, so that a thousand connections wake the process once a second, not 200 times.
+        var pastSecond = TimeSpan.FromTicks(_time.GetElapsedTime(0).Ticks % TimeSpan.TicksPerSecond);
+        _ticks = _time.CreateTimer(_ => Tick(), null, TickPeriod - pastSecond, TickPeriod);
         IOException reason;
         try
         {
