@@ -67,13 +67,15 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
         private readonly RuntimeScheduler _scheduler;
         private readonly Action _action;
         private readonly TimeSpan _interval;
-        private readonly Timer _timer;
+        private readonly ITimer _timer;
         private CancellationTokenRegistration _canceled;
 
         public Due(RuntimeScheduler scheduler, Action action, TimeSpan interval)
         {
             (_scheduler, _action, _interval) = (scheduler, action, interval);
-            _timer = new Timer(static due => ((Due)due!).Act(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+
+            // Not a Timer, which has a finalizer: actors start and cancel several for each call.
+            _timer = TimeProvider.System.CreateTimer(static due => ((Due)due!).Act(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 
         public void Start(TimeSpan delay, ICancelable? cancelable)

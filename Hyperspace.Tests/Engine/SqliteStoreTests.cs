@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Engine.Sqlite;
 using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Engine;
 
@@ -65,6 +66,37 @@ public sealed class SqliteStoreTests : IDisposable
         isOpen.Set();
         await Task.WhenAll(first, second, third);
         Assert.Equal([1L, 2L], await IdsAsync());
+    }
+
+    [Fact]
+    public async Task A_synced_write_that_is_alone_keeps_its_thread_only_while_the_disk_is_quick()
+    {
+        var time = new FakeTimeProvider();
+        var path = Path.Combine(_directory.FullName, "synced.db");
+        using var store = new SqliteStore(() => new SqliteStatements(SqliteFile.Open(path, "PRAGMA synchronous=FULL")), isSynced: true, time);
+        async Task<bool> IsWrittenHereAsync(TimeSpan taking)
+        {
+            var (here, there) = (Environment.CurrentManagedThreadId, 0);
+            await store.WriteAsync(
+                _ =>
+                {
+                    there = Environment.CurrentManagedThreadId;
+                    time.Advance(taking);
+                },
+                isAlone: true
+            );
+            return here == there;
+        }
+
+        // The writer holds its lock for a moment after it has answered.
+        async Task UntilWrittenHereAsync() => await Eventually.TrueAsync(() => IsWrittenHereAsync(SqliteStore.QuickCommit));
+
+        Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));
+        await UntilWrittenHereAsync();
+        Assert.True(await IsWrittenHereAsync(2 * SqliteStore.QuickCommit));
+        Assert.False(await IsWrittenHereAsync(2 * SqliteStore.QuickCommit));
+        Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));
+        await UntilWrittenHereAsync();
     }
 
     [Fact]

@@ -6,6 +6,7 @@ namespace Hyperspace.Actors.Engine.Sqlite;
 internal sealed class SqliteStatements(SqliteConnection connection) : IDisposable
 {
     private readonly Dictionary<string, SqliteCommand> _prepared = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SqliteWrite> _writes = new(StringComparer.Ordinal);
     private SqliteTransaction? _transaction;
 
     /// <summary>Begins a transaction that these statements are part of. They can't run within one that was begun at the connection itself.</summary>
@@ -13,7 +14,18 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
     public SqliteTransaction BeginTransaction(bool isDeferred = false) => _transaction = connection.BeginTransaction(isDeferred);
 
     /// <summary>Runs a statement whose parameters are named $0, $1, … Returns how many rows it changed.</summary>
-    public int Execute(string sql, params ReadOnlySpan<object?> parameters) => Prepared(sql, parameters).ExecuteNonQuery();
+    /// <param name="sql">One statement that gives no rows.</param>
+    /// <param name="parameters">Texts, whole and floating-point numbers, bytes and nulls.</param>
+    /// <exception cref="SqliteException">It failed.</exception>
+    public int Execute(string sql, params ReadOnlySpan<object?> parameters)
+    {
+        if (!_writes.TryGetValue(sql, out var write))
+        {
+            _writes.Add(sql, write = new SqliteWrite(connection, sql, parameters.Length));
+        }
+
+        return write.Execute(parameters);
+    }
 
     /// <summary>The first column of the first row; null: there is none, or it is null.</summary>
     public object? Scalar(string sql, params ReadOnlySpan<object?> parameters) =>
@@ -24,9 +36,9 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
 
     public void Dispose()
     {
-        foreach (var command in _prepared.Values)
+        foreach (var statement in _prepared.Values.Concat<IDisposable>(_writes.Values))
         {
-            command.Dispose();
+            statement.Dispose();
         }
 
         connection.Dispose();

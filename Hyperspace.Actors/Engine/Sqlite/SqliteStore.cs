@@ -8,8 +8,12 @@ namespace Hyperspace.Actors.Engine.Sqlite;
 /// </summary>
 /// <param name="open">Opens the file.</param>
 /// <param name="isSynced">Whether a commit waits for the disk.</param>
-internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = true) : IDisposable
+/// <param name="time">Tells how long commits take; null: the system's.</param>
+internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = true, TimeProvider? time = null) : IDisposable
 {
+    /// <summary>A commit that waits for the disk and takes longer would keep its caller's thread from other work.</summary>
+    public static readonly TimeSpan QuickCommit = TimeSpan.FromMilliseconds(1);
+
     private const int MaxWritesPerCommit = 512;
 
     // Recoveries at the same time beyond these open a connection of their own.
@@ -22,9 +26,15 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
     // Under its own monitor: a blocking collection spins before it sleeps, which took a thirteenth of a paid call's processor time.
     private readonly Queue<Write> _waiting = [];
     private readonly Lock _writing = new();
+    private readonly TimeProvider _time = time ?? TimeProvider.System;
+
+    // Of the last commit; before the first one nothing is known of the disk.
+    private volatile bool _wasQuick;
     private Thread? _writer;
     private SqliteStatements? _file;
     private bool _isDisposed;
+
+    private bool IsSynced { get; } = isSynced;
 
     /// <summary>Runs statements in a transaction. When they fail, they are undone, and nothing else is.</summary>
     /// <param name="statements">What to run; on another thread, as a rule.</param>
@@ -36,8 +46,8 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
 
-            // To wake the writer takes longer than a commit that waits for no disk.
-            if (!isAlone || isSynced || _waiting.Count > 0 || !_writing.TryEnter())
+            // To wake the writer takes longer than a commit that waits for no disk, or for a quick one.
+            if (!isAlone || (IsSynced && !_wasQuick) || _waiting.Count > 0 || !_writing.TryEnter())
             {
                 _writer ??= StartWriter();
                 _waiting.Enqueue(write);
@@ -162,14 +172,17 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
                 }
             }
 
+            var began = _time.GetTimestamp();
             Commit(_file, writes);
+            _wasQuick = _time.GetElapsedTime(began) <= QuickCommit;
+            writes.ForEach(write => write.Committed.TrySetResult());
             _checkpoints?.Committed();
         }
         catch (Exception e)
         {
             // Whatever the transaction was about to do, a new connection knows nothing of it.
             _file?.Dispose();
-            _file = null;
+            (_file, _wasQuick) = (null, false);
             writes.ForEach(write => write.Committed.TrySetException(e));
         }
     }
@@ -187,7 +200,6 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         }
 
         file.Execute("COMMIT");
-        writes.ForEach(write => write.Committed.TrySetResult());
     }
 
     /// <summary>Runs a write so that its failure leaves the others of its transaction alone.</summary>
