@@ -11,8 +11,8 @@ public sealed record GuardPolicy
     /// <summary>Operations that may not run, whatever <see cref="Allow"/> says.</summary>
     public IReadOnlyList<string> Deny { get; init; } = [];
 
-    /// <summary>Most operations that one session may begin in one window of a second.</summary>
-    public int MaxOperationsPerSecond { get; init; } = 2000;
+    /// <summary>Most operations that one session may begin in one window of a second: more than an agent makes that waits for each answer.</summary>
+    public int MaxOperationsPerSecond { get; init; } = 5000;
 
     /// <summary>
     /// How often in a row the same operation with the same input may fail before it is refused. Another operation, another
