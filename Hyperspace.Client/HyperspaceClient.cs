@@ -116,15 +116,16 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
     {
         using var message = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "rpc"));
         message.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
-        message.Content = JsonContent.Create(
-            new JsonObject
-            {
-                ["jsonrpc"] = "2.0",
-                ["id"] = 1,
-                ["method"] = method,
-                ["params"] = parameters.DeepClone(),
-            }
-        );
+        var call = new JsonObject
+        {
+            ["jsonrpc"] = "2.0",
+            ["id"] = 1,
+            ["method"] = method,
+            ["params"] = parameters.DeepClone(),
+        };
+
+        // Not JsonContent: without a length the request is chunked, and its end is a packet of its own.
+        message.Content = new StringContent(call.ToJsonString(), new MediaTypeHeaderValue("application/json"));
         using var response = await _http.SendAsync(message, cancellationToken).ConfigureAwait(false);
         response.EnsureSuccessStatusCode();
         return (await response.Content.ReadFromJsonAsync<JsonObject>(cancellationToken).ConfigureAwait(false))!;

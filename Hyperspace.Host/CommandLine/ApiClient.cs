@@ -1,5 +1,4 @@
 using System.Net.Http.Headers;
-using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -64,7 +63,9 @@ internal sealed class ApiClient : IDisposable
         JsonNode? reply;
         try
         {
-            using var response = await _http.PostAsJsonAsync("rpc", request, cancellationToken);
+            // Not JsonContent: without a length the request is chunked, and its end is a packet of its own.
+            using var content = new StringContent(request.ToJsonString(), new MediaTypeHeaderValue("application/json"));
+            using var response = await _http.PostAsync("rpc", content, cancellationToken);
             reply = response.IsSuccessStatusCode
                 ? StrictJson.ParseNode(await response.Content.ReadAsStringAsync(cancellationToken))
                 : throw new CommandException(
