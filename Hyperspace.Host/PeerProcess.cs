@@ -40,7 +40,6 @@ namespace Hyperspace.Host;
 /// </summary>
 internal sealed partial class PeerProcess : IAsyncDisposable
 {
-    private static readonly TimeSpan AfterStart = TimeSpan.FromSeconds(5);
     private readonly WebApplication _app;
     private readonly DataDirectoryLock _lock;
     private readonly PeerDatabase? _database;
@@ -153,7 +152,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var ended = _app.WaitForShutdownAsync(stop.Token);
-        _ = GiveMemoryBackAsync(stop.Token);
+        using var memory = new IdleCollection(_app.Services.GetRequiredService<TimeProvider>());
         if (_database is not null && await Task.WhenAny(ended, _database.Lost) != ended)
         {
             LogReplaced(PeerId);
@@ -162,16 +161,6 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
         await ended;
         _stopped = true;
-    }
-
-    /// <summary>What starting took is more than an idle peer needs for long, and by itself the runtime collects it only when it needs more.</summary>
-    private static async Task GiveMemoryBackAsync(CancellationToken cancellationToken)
-    {
-        await Task.Delay(AfterStart, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!cancellationToken.IsCancellationRequested)
-        {
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-        }
     }
 
     public async ValueTask DisposeAsync()
@@ -260,7 +249,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             if (options.Profile == PeerProfile.Light)
             {
                 // What starting took is more than such a peer needs for long: the system gets it back.
-                GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+                IdleCollection.Collect();
             }
 
             return peer;

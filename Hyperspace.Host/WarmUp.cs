@@ -68,7 +68,7 @@ internal sealed class WarmUp(ProcessStatus? status) : IAsyncDisposable
         if (!_stop.IsCancellationRequested)
         {
             // What is left of them is code.
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            IdleCollection.Collect();
         }
     }
 

@@ -1,0 +1,83 @@
+using Hyperspace.Host;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Host;
+
+public sealed class IdleCollectionTests : IDisposable
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly IdleCollection _collection;
+    private long _allocated;
+    private long _heap;
+    private long _live;
+    private int _collections;
+    private int _inBackground;
+
+    public IdleCollectionTests()
+    {
+        _collection = new IdleCollection(
+            _time,
+            () => (_allocated, _heap),
+            () => _collections++,
+            () => (_heap, _inBackground) = (Math.Min(_heap, _live), _inBackground + 1)
+        );
+        _time.Advance(IdleCollection.AfterStart);
+    }
+
+    public void Dispose() => _collection.Dispose();
+
+    [Fact]
+    public void A_peer_that_does_nothing_collects_after_its_start_only()
+    {
+        Pass(100, allocating: 100_000);
+
+        Assert.Equal(1, _collections);
+    }
+
+    [Fact]
+    public void After_work_it_collects_once_when_it_has_been_idle_for_a_while()
+    {
+        Pass(1, IdleCollection.WorkBytes);
+        Pass(IdleCollection.IdleIntervals - 1, 0);
+        Assert.Equal(1, _collections);
+
+        Pass(1, 0);
+        Assert.Equal(2, _collections);
+
+        Pass(100, 0);
+        Assert.Equal(2, _collections);
+    }
+
+    [Fact]
+    public void A_peer_with_short_pauses_is_not_held_up()
+    {
+        for (var burst = 0; burst < 10; burst++)
+        {
+            Pass(1, IdleCollection.WorkBytes);
+            Pass(IdleCollection.IdleIntervals - 1, 0);
+        }
+
+        Assert.Equal(1, _collections);
+    }
+
+    [Theory]
+    [InlineData(IdleCollection.MaxHeapBytes, 2)]
+    [InlineData(IdleCollection.MaxHeapBytes + 1, 1)]
+    public void A_large_heap_holds_the_peer_up_only_when_most_of_it_was_garbage(long live, int collections)
+    {
+        (_heap, _live) = (10 * IdleCollection.MaxHeapBytes, live);
+        Pass(1, IdleCollection.WorkBytes);
+        Pass(100, 0);
+
+        Assert.Equal((collections, 1), (_collections, _inBackground));
+    }
+
+    private void Pass(int intervals, long allocating)
+    {
+        for (var i = 0; i < intervals; i++)
+        {
+            _allocated += allocating;
+            _time.Advance(IdleCollection.Interval);
+        }
+    }
+}
