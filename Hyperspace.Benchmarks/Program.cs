@@ -11,6 +11,7 @@ using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Matrix;
 using Hyperspace.Benchmarks.Memory;
 using Hyperspace.Benchmarks.Payments;
+using Hyperspace.Benchmarks.Profiles;
 using Hyperspace.Benchmarks.Scale;
 using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Benchmarks.Tasks;
@@ -20,13 +21,7 @@ using Hyperspace.Benchmarks.Telemetry;
 var json = new Option<bool>("--json") { Description = "Print one JSON line instead of tables.", Recursive = true };
 var seconds = new Option<int>("--seconds") { Description = "How long each throughput is measured.", DefaultValueFactory = _ => 3 };
 
-var loop = new Command(
-    "loop",
-    "Sessions, calls, gossip, start-up and memory of real peer processes, and what a signature costs; beside js-libp2p and viem where Node.js is there."
-)
-{
-    seconds,
-};
+var loop = new Command("loop", "Sessions, calls, gossip, start-up and memory of real peer processes, and what a signature costs.") { seconds };
 loop.SetAction(
     async (parsed, cancellationToken) =>
     {
@@ -112,6 +107,7 @@ var root = new RootCommand("Measures Hyperspace.")
     loop,
     CompareCommand.Create(json, seconds),
     SpeedCommand.Create(json),
+    ProfileCommand.Create(json),
     libp2p,
     payments,
     LearnCommand.Create(json),

@@ -26,7 +26,7 @@ internal static class CompareScenario
     {
         var (ours, theirs) = (new List<IReadOnlyList<Figure>>(), new List<IReadOnlyList<Figure>>());
         var all = parts.Count == 0 ? LoopScenario.PartNames : parts;
-        var inTurns = all.Where(part => part != LoopScenario.Gossip).ToList();
+        var inTurns = all.Where(part => part is not (LoopScenario.Gossip or LoopScenario.Idle)).ToList();
         for (var round = 0; round < rounds && inTurns.Count > 0; round++)
         {
             // Who goes first changes: the second one finds warm disks and, at times, a throttled processor.
@@ -56,6 +56,13 @@ internal static class CompareScenario
             }
 
             figures = figures.Concat(Compare([.. gossip.Select(round => round[0])], [.. gossip.Select(round => round[1])]));
+        }
+
+        if (all.Contains(LoopScenario.Idle))
+        {
+            tell($"once, both: {LoopScenario.Idle}");
+            var idle = await Task.WhenAll(IdleFigures.MeasureAsync(program, cancellationToken), IdleFigures.MeasureAsync(baseline, cancellationToken));
+            figures = figures.Concat(Compare([idle[0]], [idle[1]]));
         }
 
         return new LoopReport([.. figures]);

@@ -9,12 +9,13 @@ namespace Hyperspace.Benchmarks.Loop;
 /// <summary>Gossip from one process to another, from the publisher's HTTP call to the subscriber's WebSocket.</summary>
 internal static class GossipFigures
 {
-    public const string P50 = "gossip between two processes, publish → receive, 256 B at 20/s, p50";
-    public const string P99 = "gossip between two processes, the same, p99";
-    public const int Messages = 400;
-    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
-
+    private const string P50 = "gossip between two processes, publish → receive, 256 B at 20/s, p50";
+    private const string P99 = "gossip between two processes, the same, p99";
+    private const int Messages = 400;
     private const string Topic = "bench/gossip";
+
+    /// <summary>Between two messages of a pair.</summary>
+    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Subscribes to what the publisher will send.</summary>
     public static async Task<GossipPair> SubscribeAsync(ChildPeer publisher, ChildPeer subscriber, CancellationToken cancellationToken)
@@ -32,26 +33,39 @@ internal static class GossipFigures
         return new GossipPair(publisher, socket);
     }
 
-    /// <summary>
-    /// The median and the 99th percentile of each pair. Several take turns message by message, so that what the machine does meanwhile meets all.
-    /// </summary>
-    public static async Task<IReadOnlyList<IReadOnlyList<Figure>>> MeasureAsync(IReadOnlyList<GossipPair> pairs, CancellationToken cancellationToken)
+    /// <summary>The median and the 99th percentile of each pair.</summary>
+    public static async Task<IReadOnlyList<IReadOnlyList<Figure>>> MeasureAsync(IReadOnlyList<GossipPair> pairs, CancellationToken cancellationToken) =>
+        [
+            .. (await InTurnsAsync([.. pairs.Select(pair => (Func<int, Task>)(i => pair.SendAsync(i, cancellationToken)))], cancellationToken)).Select(
+                latencies => new[] { new Figure(P50, latencies.Percentile(0.5), "ms"), new Figure(P99, latencies.Percentile(0.99), "ms") }
+            ),
+        ];
+
+    /// <summary>The latencies of each way to send. Several take turns message by message, so that what the machine does meanwhile meets all.</summary>
+    /// <param name="ways">Each sends the message of a number and waits for it.</param>
+    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="messages">How many of each.</param>
+    public static async Task<IReadOnlyList<Latencies>> InTurnsAsync(
+        IReadOnlyList<Func<int, Task>> ways,
+        CancellationToken cancellationToken,
+        int messages = Messages
+    )
     {
         // The mesh needs a heartbeat to form.
         await Task.Delay(TimeSpan.FromSeconds(3), cancellationToken);
-        for (var i = 0; i < Messages; i++)
+        var latencies = ways.Select(_ => new Latencies()).ToList();
+        for (var i = 0; i < messages; i++)
         {
-            foreach (var pair in i % 2 == 0 ? pairs : pairs.Reverse())
+            foreach (var (way, sendAsync) in i % 2 == 0 ? ways.Index() : ways.Index().Reverse())
             {
-                await pair.SendAsync(i, cancellationToken);
-                await Task.Delay(Pause / pairs.Count, cancellationToken);
+                var start = Stopwatch.GetTimestamp();
+                await sendAsync(i);
+                latencies[way].Add(Stopwatch.GetElapsedTime(start));
+                await Task.Delay(Pause / ways.Count, cancellationToken);
             }
         }
 
-        return
-        [
-            .. pairs.Select(pair => new[] { new Figure(P50, pair.Latencies.Percentile(0.5), "ms"), new Figure(P99, pair.Latencies.Percentile(0.99), "ms") }),
-        ];
+        return latencies;
     }
 
     private static async Task<string> ReceiveAsync(ClientWebSocket socket, CancellationToken cancellationToken)
@@ -72,23 +86,17 @@ internal static class GossipFigures
     /// <summary>A publisher, and the WebSocket of a subscriber.</summary>
     internal sealed class GossipPair(ChildPeer publisher, ClientWebSocket socket) : IDisposable
     {
-        /// <summary>From each call to the arrival of its message.</summary>
-        public Latencies Latencies { get; } = new();
-
         /// <summary>Publishes one message and waits for it.</summary>
         public async Task SendAsync(int number, CancellationToken cancellationToken)
         {
             var data = new byte[256];
             BitConverter.TryWriteBytes(data, number);
-            var start = Stopwatch.GetTimestamp();
             await publisher.Api.CallAsync("gossip.publish", new JsonObject { ["topic"] = Topic, ["data"] = Convert.ToBase64String(data) }, cancellationToken);
             var received = JsonNode.Parse(await ReceiveAsync(socket, cancellationToken))!;
             if (received["params"]!["data"]!.GetValue<string>() != Convert.ToBase64String(data))
             {
                 throw new InvalidOperationException("A gossip message was lost.");
             }
-
-            Latencies.Add(Stopwatch.GetElapsedTime(start));
         }
 
         public void Dispose() => socket.Dispose();

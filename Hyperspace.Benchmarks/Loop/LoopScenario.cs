@@ -10,37 +10,27 @@ internal static class LoopScenario
     /// <summary>The part that two builds can be measured in together, message by message.</summary>
     public const string Gossip = "gossip";
 
+    /// <summary>The part that is nearly all waiting, which two builds can do at the same time.</summary>
+    public const string Idle = "idle";
+
     private const int Warmup = 200;
     private const int Calls = 1000;
     private const int PaidAtOnce = 64;
     private const int PaidOfEach = 100;
 
     /// <summary>What can be measured alone; start-up always is.</summary>
-    public static readonly IReadOnlyList<string> PartNames = ["idle", "calls", "sessions", Gossip, "capabilities"];
-
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(3);
-
-    // A whole one: what the start left to compile is done in its first seconds, and must not be counted six times.
-    private static readonly TimeSpan Idle = TimeSpan.FromMinutes(1);
+    public static readonly IReadOnlyList<string> PartNames = [Idle, "calls", "sessions", Gossip, "capabilities"];
 
     public static async Task<LoopReport> RunAsync(TimeSpan duration, Action<string> tell, CancellationToken cancellationToken)
     {
         var figures = await MeasureAsync(program: null, [], duration, tell, cancellationToken);
-        var (js, bare) = (await BareGossip.OfJsAsync(cancellationToken), await BareGossip.OfOursAsync(cancellationToken));
+        tell(Idle);
+        var idle = await IdleFigures.MeasureAsync(program: null, cancellationToken);
         tell("signatures");
-        return new LoopReport([
-            .. figures.Select(figure =>
-                figure.Name == GossipFigures.P50 ? figure with { Peer = js?.Percentile(0.5), PeerName = "js-libp2p 3" }
-                : figure.Name == GossipFigures.P99 ? figure with { Peer = js?.Percentile(0.99), PeerName = "js-libp2p 3" }
-                : figure
-            ),
-            new Figure("gossip without API and actors (hyperspace net), p50", bare.Percentile(0.5), "ms", js?.Percentile(0.5), "js-libp2p 3"),
-            new Figure("the same, p99", bare.Percentile(0.99), "ms", js?.Percentile(0.99), "js-libp2p 3"),
-            SignatureFigures.Envelope(duration),
-        ]);
+        return new LoopReport([.. figures, .. idle, SignatureFigures.Envelope(duration)]);
     }
 
-    /// <summary>The figures of one build's peers.</summary>
+    /// <summary>The figures of one build's peers, but for <see cref="IdleFigures"/>.</summary>
     /// <param name="program">The build's <c>hyperspace.dll</c>; null: this one.</param>
     /// <param name="parts">Some of <see cref="PartNames"/>; none: all.</param>
     /// <param name="duration">How long each throughput is measured.</param>
@@ -78,17 +68,12 @@ internal static class LoopScenario
                 cancellationToken
             );
             figures.Add(new Figure("start to ready, new data directory", (provider.StartUp + caller.StartUp).TotalMilliseconds / 2, "ms"));
-            if (Has("idle"))
-            {
-                figures.AddRange(await IdleAsync(caller, cancellationToken));
-            }
 
             // Before what is measured by the clock: the faster build would have done, and kept, more by then.
             if (Has("calls"))
             {
-                var documents = Directory.CreateDirectory(Path.Combine(directory.FullName, "documents"));
-                figures.AddRange(await CallsAsync(provider, caller, documents.FullName, cancellationToken));
-                figures.Add(new Figure("working set of the caller after 10,000 calls", WorkingSetMiB(caller), "MiB"));
+                figures.AddRange(await CallsAsync(provider, caller, directory, cancellationToken));
+                figures.AddRange(IdleFigures.Memory(caller, "the caller after 10,000 calls"));
             }
 
             if (Has("sessions"))
@@ -119,20 +104,15 @@ internal static class LoopScenario
         }
     }
 
-    private static async Task<IReadOnlyList<Figure>> IdleAsync(ChildPeer peer, CancellationToken cancellationToken)
+    /// <summary>10,000 calls: free ones at either peer, and paid ones.</summary>
+    public static async Task<IReadOnlyList<Figure>> CallsAsync(
+        ChildPeer provider,
+        ChildPeer caller,
+        DirectoryInfo directory,
+        CancellationToken cancellationToken
+    )
     {
-        await Task.Delay(WarmUp, cancellationToken);
-        var before = ProcessorMs(peer);
-        await Task.Delay(Idle, cancellationToken);
-        return
-        [
-            new Figure("processor time of an idle peer in a minute", ProcessorMs(peer) - before, "ms"),
-            new Figure("working set of an idle peer", WorkingSetMiB(peer), "MiB"),
-        ];
-    }
-
-    private static async Task<IReadOnlyList<Figure>> CallsAsync(ChildPeer provider, ChildPeer caller, string documents, CancellationToken cancellationToken)
-    {
+        var documents = directory.CreateSubdirectory("documents").FullName;
         await File.WriteAllTextAsync(Path.Combine(documents, "page.md"), "# Page\n\nA quick brown fox jumps over the lazy dog.\n", cancellationToken);
         var local = await RegisterAsync(caller, "local-search", documents, 0, cancellationToken);
         var figures = new List<Figure>(await InvokeAsync(caller, "tool.invoke, local, free", local, cancellationToken));
@@ -255,7 +235,7 @@ internal static class LoopScenario
         return [new Figure(name + ", p50", latencies.Percentile(0.5), "ms"), new Figure(name + ", p99", latencies.Percentile(0.99), "ms")];
     }
 
-    private static async Task<string> BeginAsync(ChildPeer peer, CancellationToken cancellationToken)
+    public static async Task<string> BeginAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         var budget = new JsonObject { ["budget"] = new JsonObject { ["max"] = 100 } };
         return (await peer.Api.CallAsync("state.begin", budget, cancellationToken))!["id"]!.GetValue<string>();

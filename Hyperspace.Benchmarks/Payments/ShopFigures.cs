@@ -28,7 +28,12 @@ internal sealed class ShopFigures : IAsyncDisposable
 
     private string Token => Hex.Of(_chain.Options.Token.Address.Span);
 
-    public static async Task<ShopFigures> StartAsync(CancellationToken cancellationToken)
+    /// <summary>The peer that sells.</summary>
+    public ChildPeer Peer => _peer;
+
+    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="environment">Variables of the peer's process.</param>
+    public static async Task<ShopFigures> StartAsync(CancellationToken cancellationToken, IReadOnlyDictionary<string, string>? environment = null)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
         var chain = await LocalChain.StartAsync(ChainId);
@@ -42,7 +47,10 @@ internal sealed class ShopFigures : IAsyncDisposable
                 "shop",
                 data.FullName,
                 Arguments: ["--pay-listen", shop.ToString(), "--pay-max-unsettled", "100000", "--pay-settle-at", "90000", "--pay-rate", "100000"]
-            ),
+            )
+            {
+                Environment = environment ?? new Dictionary<string, string>(),
+            },
             cancellationToken
         );
         var documents = Directory.CreateDirectory(Path.Combine(directory.FullName, "documents"));
@@ -92,8 +100,6 @@ internal sealed class ShopFigures : IAsyncDisposable
     /// </summary>
     public async Task<(JsonNode Ours, JsonNode Theirs)> MppxClientAsync(int concurrency, TimeSpan duration, CancellationToken cancellationToken)
     {
-        var key = RandomNumberGenerator.GetHexString(64, lowercase: true);
-        await _chain.GiveAsync(Secp256k1Wallet.FromPrivateKey(Convert.FromHexString(key)).Address, 1_000_000_000_000);
         await using var server = await NodeScripts.StartServerAsync(
             "charge-server.mjs",
             [
@@ -107,22 +113,13 @@ internal sealed class ShopFigures : IAsyncDisposable
             ],
             cancellationToken
         );
-        object[] Arguments(string url, string method) =>
-            [url, duration.TotalSeconds, concurrency, "0x" + key, Token, ChainId, _chain.Options.Token.Name, _chain.Options.Token.Version, method, Body];
-        var theirs = await RunAsync(server.ProcessId, $"http://127.0.0.1:{server.FirstLine}/paid", "GET");
-        var ours = await RunAsync(_peer.ProcessId, new Uri(_shop, "paid").ToString(), "POST");
-        return (ours, theirs);
-
-        async Task<JsonNode> RunAsync(int processId, string url, string method)
-        {
-            using var process = Process.GetProcessById(processId);
-            var before = process.TotalProcessorTime;
-            var figures = await NodeScripts.RunAsync("charge-client.mjs", Arguments(url, method), cancellationToken);
-            process.Refresh();
-            figures["processorMs"] = (process.TotalProcessorTime - before).TotalMilliseconds / figures["calls"]!.GetValue<int>();
-            return figures;
-        }
+        var theirs = await BuyAsync(server.ProcessId, $"http://127.0.0.1:{server.FirstLine}/paid", "GET", concurrency, duration, cancellationToken);
+        return (await SellAsync(concurrency, duration, cancellationToken), theirs);
     }
+
+    /// <summary>The same of the peer alone.</summary>
+    public Task<JsonNode> SellAsync(int concurrency, TimeSpan duration, CancellationToken cancellationToken) =>
+        BuyAsync(_peer.ProcessId, new Uri(_shop, "paid").ToString(), "POST", concurrency, duration, cancellationToken);
 
     /// <summary>
     /// Tokens a second of a stream that an unmodified mppx session client pays for, a voucher each, at this peer: the client asks and waits
@@ -183,6 +180,22 @@ internal sealed class ShopFigures : IAsyncDisposable
         }
 
         return (Median(unpaid), Median(paid));
+    }
+
+    private async Task<JsonNode> BuyAsync(int server, string url, string method, int concurrency, TimeSpan duration, CancellationToken cancellationToken)
+    {
+        var key = RandomNumberGenerator.GetHexString(64, lowercase: true);
+        await _chain.GiveAsync(Secp256k1Wallet.FromPrivateKey(Convert.FromHexString(key)).Address, 1_000_000_000_000);
+        using var process = Process.GetProcessById(server);
+        var before = process.TotalProcessorTime;
+        var figures = await NodeScripts.RunAsync(
+            "charge-client.mjs",
+            [url, duration.TotalSeconds, concurrency, "0x" + key, Token, ChainId, _chain.Options.Token.Name, _chain.Options.Token.Version, method, Body],
+            cancellationToken
+        );
+        process.Refresh();
+        figures["processorMs"] = (process.TotalProcessorTime - before).TotalMilliseconds / figures["calls"]!.GetValue<int>();
+        return figures;
     }
 
     private static double Median(List<double> times)

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Hyperspace.Contracts;
-using Hyperspace.Host;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
@@ -16,7 +15,10 @@ internal sealed class GossipingPeers : IAsyncDisposable
     /// <summary>The gossip of one of them.</summary>
     public GossipSubService this[int i] => _peers[i].Gossip;
 
-    public static async Task<GossipingPeers> ConnectAsync(ChildPeer peer, int count, CancellationToken cancellationToken)
+    /// <summary>How many of them are connected still: a peer closes connections beyond its limit when they are 20 s old.</summary>
+    public int Connected => _peers.Count(peer => peer.Network.ConnectedPeers.Count > 0);
+
+    public static async Task<GossipingPeers> ConnectAsync(string address, int count, CancellationToken cancellationToken)
     {
         var neighbours = new GossipingPeers();
         var clock = Stopwatch.StartNew();
@@ -35,7 +37,7 @@ internal sealed class GossipingPeers : IAsyncDisposable
             neighbours._peers.Add((network, gossip, keys));
             gossip.Subscribe(Topics.Capabilities, _ => { });
             await network.StartAsync(cancellationToken);
-            await network.DialAsync(Multiaddr.Parse(peer.Listen), cancellationToken);
+            await network.DialAsync(Multiaddr.Parse(address), cancellationToken);
         }
 
         return neighbours;

@@ -1,166 +1,174 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Benchmarks.Libp2p;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Benchmarks.Scale;
-using Hyperspace.Contracts;
-using Hyperspace.Contracts.Matrix;
-using Hyperspace.Contracts.Money;
-using Hyperspace.Contracts.Tools;
+using Hyperspace.Benchmarks.Payments;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>Calls, sessions, and what an idle peer costs, with more and more peers connected, and then with more and more tools known.</summary>
+/// <summary>
+/// The figures of a peer with more and more peers connected, and with more and more tools known. Each point has new processes that are warmed up alike: an
+/// older one would have compiled more, and kept more.
+/// </summary>
 internal static class GrowthFigures
 {
-    private const int ToolsInRecord = 100;
-    private const int PaidOfEach = 20;
-    private const int RecordsAtOnce = 20;
+    private const int SalesAtOnce = 8;
+    private const int StreamRounds = 7;
+    private const int StepsMeasured = 1_000;
     private static readonly int[] Connected = [10, 100, 1_000];
     private static readonly int[] Known = [100, 10_000, 100_000];
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(1);
 
-    // Connections beyond 768 are closed when they are 20 s old: all must be measured before.
-    private static readonly TimeSpan Idle = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan Sessions = TimeSpan.FromSeconds(1);
+    // Newcomers are identified, and asked what they hold.
+    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Sales = TimeSpan.FromSeconds(4);
 
-    public static async Task<IReadOnlyList<Figure>> ByPeersAsync(Action<string> tell, CancellationToken cancellationToken)
-    {
-        await using var subject = await Subject.StartAsync(cancellationToken);
-        var points = new List<(string, IReadOnlyList<Figure>)>();
-        foreach (var count in Connected)
+    /// <summary>Calls, sessions, gossip, and what an idle peer costs, by peers.</summary>
+    public static Task<IReadOnlyList<Figure>> ByPeersAsync(Action<string> tell, CancellationToken cancellationToken) =>
+        AtEachAsync(Connected, "connected peers", tell, async count =>
         {
-            tell($"{count} peers");
-            // The provider is connected, too.
-            await using var neighbours = await GossipingPeers.ConnectAsync(subject.Pair.Caller, count - 1, cancellationToken);
-            await Task.Delay(Settle, cancellationToken);
-            var figures = await subject.MeasureAsync(cancellationToken);
-            var connected = (await subject.Pair.Caller.Api.CallAsync("node.neighbours", cancellationToken: cancellationToken))!.AsArray().Count;
-            points.Add((string.Create(CultureInfo.InvariantCulture, $"{connected:N0} connected peers"), figures));
-        }
+            await using var subject = await GrowingPeer.StartAsync(cancellationToken);
+            var figures = new List<Figure>();
+            foreach (var measureAsync in subject.Parts)
+            {
+                // The provider is connected, too.
+                figures.AddRange(await AmongAsync(subject.Pair.Caller.Listen, count - 1, () => measureAsync(cancellationToken), cancellationToken));
+            }
 
-        return Beside(points);
+            return figures;
+        });
+
+    /// <summary>The same by tools, and the start of a peer that has kept them.</summary>
+    public static Task<IReadOnlyList<Figure>> ByToolsAsync(Action<string> tell, CancellationToken cancellationToken) =>
+        AtEachAsync(Known, "known tools", tell, async count =>
+        {
+            await using var subject = await GrowingPeer.StartAsync(cancellationToken);
+            await KnownTools.TellAsync(subject.Pair.Caller, count, cancellationToken);
+            var figures = new List<Figure>();
+            foreach (var measureAsync in subject.Parts)
+            {
+                figures.AddRange(await measureAsync(cancellationToken));
+            }
+
+            await subject.Pair.RestartCallerAsync(cancellationToken);
+            return [.. figures, new Figure("start to ready, with what it has kept", subject.Pair.Caller.StartUp.TotalMilliseconds, "ms")];
+        });
+
+    /// <summary>What a sale to an mppx client costs, by peers and by tools.</summary>
+    public static async Task<IReadOnlyList<Figure>> OfSalesAsync(Action<string> tell, CancellationToken cancellationToken)
+    {
+        async Task<IReadOnlyList<Figure>> SellAsync(ShopFigures shop) =>
+            [
+                new Figure(
+                    "/pay, 8 at once, processor time",
+                    (await shop.SellAsync(SalesAtOnce, Sales, cancellationToken))["processorMs"]!.GetValue<double>(),
+                    "ms"
+                ),
+            ];
+
+        return [.. await AtEachAsync(Connected, "connected peers", tell, async count =>
+            {
+                await using var shop = await ShopFigures.StartAsync(cancellationToken);
+                await SellAsync(shop);
+                return await AmongAsync(shop.Peer.Listen, count, () => SellAsync(shop), cancellationToken);
+            }), .. await AtEachAsync(Known, "known tools", tell, async count =>
+            {
+                await using var shop = await ShopFigures.StartAsync(cancellationToken);
+                await SellAsync(shop);
+                await KnownTools.TellAsync(shop.Peer, count, cancellationToken);
+                return await SellAsync(shop);
+            })];
     }
 
-    public static async Task<IReadOnlyList<Figure>> ByToolsAsync(Action<string> tell, CancellationToken cancellationToken)
-    {
-        await using var subject = await Subject.StartAsync(cancellationToken);
-        var peer = subject.Pair.Caller;
-        await using var neighbours = await GossipingPeers.ConnectAsync(peer, 1, cancellationToken);
-        await CapabilityFigures.UntilAsync(() => neighbours[0].SubscribersOf(Topics.Capabilities).Count > 0, cancellationToken);
-        var points = new List<(string, IReadOnlyList<Figure>)>();
-        var known = 0;
-        foreach (var count in Known)
+    /// <summary>One stream, by peers. It is served by <c>hyperspace net</c>, which knows no tools.</summary>
+    public static Task<IReadOnlyList<Figure>> OfStreamAsync(Action<string> tell, CancellationToken cancellationToken) =>
+        AtEachAsync(Connected, "connected peers", tell, async count =>
         {
-            tell($"{count} tools");
-            var tools = ScaleLoad.Capabilities(count).SelectMany(offered => offered.Capabilities).Skip(known).Select(ToolOf).ToList();
-            await CapabilityFigures.PublishAsync(neighbours[0], tools.Chunk(ToolsInRecord).Select(Record), cancellationToken, RecordsAtOnce);
-            await CapabilityFigures.QuietAsync(peer, cancellationToken);
-            await CheckAsync(subject, tools, cancellationToken);
-            known = count;
-            points.Add((string.Create(CultureInfo.InvariantCulture, $"{count:N0} known tools"), await subject.MeasureAsync(cancellationToken)));
+            await using var peers = await Contestant.Hyperspace.StartAsync(2);
+            await peers.DialAllAsync();
+            await StreamAsync(peers);
+            return await AmongAsync($"{peers[1].Addresses[0]}", count - 1, () => StreamAsync(peers), cancellationToken);
+        });
+
+    /// <summary>Calls with keys in a session whose oldest answers give way, beside the same calls of a new session.</summary>
+    public static async Task<IReadOnlyList<Figure>> OfSessionAsync(CancellationToken cancellationToken)
+    {
+        await using var pair = await PeerPair.StartAsync(cancellationToken);
+        var tool = await pair.RegisterEchoAsync(pair.Caller, cancellationToken);
+        async Task<double> MedianAsync(int calls)
+        {
+            var latencies = new Latencies();
+            for (var i = 0; i < calls; i++)
+            {
+                var start = Stopwatch.GetTimestamp();
+                await pair.CallAsync(tool, new JsonObject { ["text"] = new string('x', 500) }, cancellationToken, hasKey: true);
+                latencies.Add(Stopwatch.GetElapsedTime(start));
+            }
+
+            return latencies.Percentile(0.5);
         }
 
-        return Beside(points);
+        await MedianAsync(PeerPair.CallsInSession - StepsMeasured);
+        var (late, early) = (await MedianAsync(StepsMeasured), await MedianAsync(StepsMeasured));
+        return [new Figure("tool.invoke, local, with a key and 500 characters, after 8,000 calls of its session, p50", late, "ms", early, "a new session")];
     }
 
-    /// <summary>Each figure beside the same one at the first point.</summary>
-    private static IReadOnlyList<Figure> Beside(IReadOnlyList<(string With, IReadOnlyList<Figure> Figures)> points) =>
+    private static async Task<IReadOnlyList<Figure>> StreamAsync(PeerGroup peers)
+    {
+        var (up, down) = (new List<double>(), new List<double>());
+        for (var round = 0; round < StreamRounds; round++)
+        {
+            up.Add(await PairScenario.PerfAsync(peers, PairScenario.Bytes, 0, "uploadMs"));
+            down.Add(await PairScenario.PerfAsync(peers, 0, PairScenario.Bytes, "downloadMs"));
+        }
+
+        return [new Figure("one stream, up", Comparison.Median(up), "MiB/s"), new Figure("one stream, down", Comparison.Median(down), "MiB/s")];
+    }
+
+    /// <summary>Measures while so many neighbours are connected to an address. A figure's name tells when some were gone by its end.</summary>
+    private static async Task<IReadOnlyList<Figure>> AmongAsync(
+        string address,
+        int count,
+        Func<Task<IReadOnlyList<Figure>>> measureAsync,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var neighbours = await GossipingPeers.ConnectAsync(address, count, cancellationToken);
+        await Task.Delay(Settle, cancellationToken);
+        var figures = await measureAsync();
+        var gone = count - neighbours.Connected;
+        return gone == 0 ? figures : [.. figures.Select(figure => figure with { Name = $"{figure.Name} ({gone} were gone by its end)" })];
+    }
+
+    /// <summary>The figures at each count, beside the same ones at the first.</summary>
+    private static async Task<IReadOnlyList<Figure>> AtEachAsync(
+        int[] counts,
+        string of,
+        Action<string> tell,
+        Func<int, Task<IReadOnlyList<Figure>>> measureAsync
+    )
+    {
+        var points = new List<(string With, IReadOnlyList<Figure> Figures)>();
+        foreach (var count in counts)
+        {
+            var with = string.Create(CultureInfo.InvariantCulture, $"{count:N0} {of}");
+            tell(with);
+            points.Add((with, await measureAsync(count)));
+        }
+
+        return
         [
-            .. points[0].Figures.Select(first => first with { Name = $"{first.Name}, {points[0].With}" }),
-            .. points
-                .Skip(1)
-                .SelectMany(point =>
+            .. points.SelectMany(
+                (point, at) =>
                     point.Figures.Zip(points[0].Figures, (figure, first) =>
                         figure with
                         {
                             Name = $"{figure.Name}, {point.With}",
-                            Peer = first.Value,
+                            Peer = at == 0 ? null : first.Value,
                             PeerName = points[0].With,
                         }
                     )
-                ),
+            ),
         ];
-
-    private static ToolDefinition ToolOf(Capability capability) =>
-        new(
-            capability.Name,
-            capability.Description,
-            capability.Tags,
-            """{"type":"object","required":["query"],"properties":{"query":{"type":"string"}}}""",
-            Amount.MicroUsdc(100)
-        );
-
-    private static ReadOnlyMemory<byte> Record(IReadOnlyList<ToolDefinition> tools)
-    {
-        var author = CapabilityFigures.Author();
-        using var keys = author.Keys;
-        var record = CapabilityRecords.Build(author, new PeerOptions { DataDirectory = "" }, [], tools, [], 1);
-        return CapabilityRecords.Seal(author, record, new HybridClock(TimeProvider.System).Next()).Bytes;
-    }
-
-    private static async Task CheckAsync(Subject subject, IReadOnlyList<ToolDefinition> tools, CancellationToken cancellationToken)
-    {
-        foreach (var tool in (ToolDefinition[])[tools[0], tools[^1]])
-        {
-            var query = new JsonObject { ["query"] = tool.Name, ["timeoutMs"] = 500 };
-            var found = await subject.Pair.Caller.Api.CallAsync("tool.discover", query, cancellationToken);
-            if (!found!.AsArray().Any(t => t!["name"]!.GetValue<string>() == tool.Name))
-            {
-                throw new InvalidOperationException($"The record of {tool.Name} did not arrive.");
-            }
-        }
-    }
-
-    /// <summary>The peer that is measured, and one that it calls.</summary>
-    private sealed record Subject(PeerPair Pair, string Local, string Remote, string Paid) : IAsyncDisposable
-    {
-        public static async Task<Subject> StartAsync(CancellationToken cancellationToken)
-        {
-            var pair = await PeerPair.StartAsync(cancellationToken);
-            var subject = new Subject(
-                pair,
-                await pair.RegisterSearchAsync(pair.Caller, cancellationToken),
-                await pair.RegisterSearchAsync(pair.Provider, cancellationToken),
-                await pair.RegisterSearchAsync(pair.Provider, cancellationToken, 0.0001m)
-            );
-
-            // What the start left to compile must not be the first point's.
-            await subject.CallsAsync(cancellationToken);
-            await CapabilityFigures.QuietAsync(pair.Caller, cancellationToken);
-            return subject;
-        }
-
-        public async Task<IReadOnlyList<Figure>> MeasureAsync(CancellationToken cancellationToken)
-        {
-            // Asking has the ledger take over the payments of before, which it would do while the peer is to be idle.
-            await Pair.Caller.Api.CallAsync("ledger.balances", cancellationToken: cancellationToken);
-            var before = LoopScenario.ProcessorMs(Pair.Caller);
-            await Task.Delay(Idle, cancellationToken);
-            var busy = (LoopScenario.ProcessorMs(Pair.Caller) - before) / Idle.TotalSeconds;
-            return
-            [
-                .. await CallsAsync(cancellationToken),
-                new Figure("processor time when idle, in a second", busy, "ms"),
-                new Figure("working set", LoopScenario.WorkingSetMiB(Pair.Caller), "MiB"),
-            ];
-        }
-
-        public ValueTask DisposeAsync() => Pair.DisposeAsync();
-
-        private async Task<IReadOnlyList<Figure>> CallsAsync(CancellationToken cancellationToken) =>
-            [
-                .. await LoopScenario.InvokeAsync(Pair.Caller, "tool.invoke, local, free", Local, cancellationToken),
-                .. await LoopScenario.InvokeAsync(Pair.Caller, "tool.invoke, remote, free", Remote, cancellationToken),
-                .. await LoopScenario.InvokeAsync(Pair.Caller, "tool.invoke, remote, paid", Paid, cancellationToken),
-                await LoopScenario.PaidPerSecondAsync(Pair.Caller, Paid, PaidOfEach, cancellationToken),
-                new Figure(
-                    "session begin + end, one at a time",
-                    (await LoopScenario.SessionsPerSecondAsync(Pair.Caller, 1, Sessions, cancellationToken)).PerSecond,
-                    "/s"
-                ),
-            ];
     }
 }

@@ -14,6 +14,7 @@ internal static partial class NatsFigures
     public const string Replier = "nats-replier";
 
     private const string Subject = "search";
+    private const string Beside = "request and reply through nats-server";
 
     /// <exception cref="InvalidOperationException"><c>nats-server</c> is not installed.</exception>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(CancellationToken cancellationToken)
@@ -38,15 +39,15 @@ internal static partial class NatsFigures
                             throw new InvalidOperationException($"NATS gave another answer: {reply.Data}");
                         }
                     },
-                    _ => pair.Caller.Api.CallAsync("node.info", cancellationToken: cancellationToken),
+                    _ => pair.AskGuardAsync(cancellationToken),
                 ],
                 cancellationToken
             );
             double P50(int kind) => latencies[kind].Percentile(0.5);
             return
             [
-                new Figure("tool.invoke, remote, free, p50", P50(0), "ms", P50(1), "request and reply through nats-server", RatioAtMost: 3),
-                new Figure("part of it: a request to the local API that runs no tool, p50", P50(2), "ms"),
+                new Figure("tool.invoke, remote, free, p50", P50(0), "ms", P50(1), Beside, RatioAtMost: 3),
+                new Figure("part of it: guard.check, p50", P50(2), "ms", P50(1), Beside),
             ];
         }
         finally

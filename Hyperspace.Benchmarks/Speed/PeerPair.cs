@@ -7,29 +7,56 @@ namespace Hyperspace.Benchmarks.Speed;
 /// <summary>Two peers in processes of their own, of which one calls, and the session that it calls in.</summary>
 internal sealed class PeerPair : IAsyncDisposable
 {
-    private readonly DirectoryInfo _directory;
-    private string _session = "";
+    /// <summary>Then the next session begins: one keeps 10,000 steps.</summary>
+    public const int CallsInSession = 9_000;
 
-    private PeerPair(DirectoryInfo directory, ChildPeer provider, ChildPeer caller)
-    {
-        _directory = directory;
-        Provider = provider;
-        Caller = caller;
-    }
+    private readonly DirectoryInfo _directory;
+    private readonly ChildPeerOptions _ofCaller;
+    private readonly HttpClient _http = new();
+    private string _session = "";
+    private int _calls;
+
+    private PeerPair(DirectoryInfo directory, ChildPeer provider, ChildPeer caller, ChildPeerOptions ofCaller) =>
+        (_directory, Provider, Caller, _ofCaller) = (directory, provider, caller, ofCaller);
 
     public ChildPeer Provider { get; }
 
-    public ChildPeer Caller { get; }
+    public ChildPeer Caller { get; private set; }
 
-    public static async Task<PeerPair> StartAsync(CancellationToken cancellationToken)
+    /// <param name="cancellationToken">Gives up.</param>
+    /// <param name="environment">Variables of both processes.</param>
+    public static async Task<PeerPair> StartAsync(CancellationToken cancellationToken, IReadOnlyDictionary<string, string>? environment = null)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-speed-");
-        var provider = await ChildPeer.StartAsync(new ChildPeerOptions("provider", Path.Combine(directory.FullName, "provider")), cancellationToken);
-        var caller = await ChildPeer.StartAsync(new ChildPeerOptions("caller", Path.Combine(directory.FullName, "caller"), provider.Listen), cancellationToken);
-        var pair = new PeerPair(directory, provider, caller);
-        var session = await caller.Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }, cancellationToken);
-        pair._session = session!["id"]!.GetValue<string>();
+        ChildPeerOptions Options(string name, string? bootstrap) =>
+            new(name, Path.Combine(directory.FullName, name), bootstrap) { Environment = environment ?? new Dictionary<string, string>() };
+        var provider = await ChildPeer.StartAsync(Options("provider", null), cancellationToken);
+        var ofCaller = Options("caller", provider.Listen);
+        var pair = new PeerPair(directory, provider, await ChildPeer.StartAsync(ofCaller, cancellationToken), ofCaller);
+        pair._session = await LoopScenario.BeginAsync(pair.Caller, cancellationToken);
         return pair;
+    }
+
+    /// <summary>Stops the caller, and starts it again with what it has kept.</summary>
+    public async Task RestartCallerAsync(CancellationToken cancellationToken)
+    {
+        await Caller.DisposeAsync();
+        Caller = await ChildPeer.StartAsync(_ofCaller, cancellationToken);
+    }
+
+    /// <summary>The least that an agent can ask of the caller: HTTP, and nothing behind it.</summary>
+    public Task AskIfReadyAsync(CancellationToken cancellationToken) => _http.GetStringAsync(new Uri(Caller.ApiUrl, "readyz"), cancellationToken);
+
+    /// <summary>The least that asks the session: JSON-RPC and an actor, but no journal and no tool.</summary>
+    public Task AskGuardAsync(CancellationToken cancellationToken)
+    {
+        var check = new JsonObject
+        {
+            ["sessionId"] = _session,
+            ["operation"] = "nothing",
+            ["estimatedCost"] = 0,
+        };
+        return Caller.Api.CallAsync("guard.check", check, cancellationToken);
     }
 
     /// <summary>Registers a tool that searches one page, at either peer; the caller can call it then.</summary>
@@ -58,22 +85,33 @@ internal sealed class PeerPair : IAsyncDisposable
         return tool;
     }
 
-    /// <summary>Calls a tool and gives its answer.</summary>
+    /// <summary>Calls a tool and gives its answer; with an idempotency key as the SDKs do.</summary>
     /// <exception cref="InvalidOperationException">The tool failed.</exception>
-    public async Task<string> CallAsync(string tool, JsonObject parameters, CancellationToken cancellationToken)
+    public async Task<string> CallAsync(string tool, JsonObject parameters, CancellationToken cancellationToken, bool hasKey = false)
     {
+        if (++_calls % CallsInSession == 0)
+        {
+            _session = await LoopScenario.BeginAsync(Caller, cancellationToken);
+        }
+
         var call = new JsonObject
         {
             ["toolId"] = tool,
             ["params"] = parameters,
             ["sessionId"] = _session,
         };
+        if (hasKey)
+        {
+            call["idempotencyKey"] = $"call-{_calls}";
+        }
+
         var result = (await Caller.Api.CallAsync("tool.invoke", call, cancellationToken))!;
         return result["ok"]!.GetValue<bool>() ? result["content"]!.GetValue<string>() : throw new InvalidOperationException(result.ToJsonString());
     }
 
     public async ValueTask DisposeAsync()
     {
+        _http.Dispose();
         await Caller.DisposeAsync();
         await Provider.DisposeAsync();
         _directory.Delete(recursive: true);

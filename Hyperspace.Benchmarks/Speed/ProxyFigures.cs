@@ -25,8 +25,8 @@ internal static class ProxyFigures
         );
         await using var bare = await EchoServer.ConnectAsync(cancellationToken);
 
-        async Task InvokeAsync(string tool, int number) =>
-            EchoServer.Check(number, await pair.CallAsync(tool, new JsonObject { ["text"] = EchoServer.Text(number) }, cancellationToken));
+        async Task InvokeAsync(string tool, int number, bool hasKey = false) =>
+            EchoServer.Check(number, await pair.CallAsync(tool, new JsonObject { ["text"] = EchoServer.Text(number) }, cancellationToken, hasKey));
 
         var latencies = await Turns.MeasureAsync(
             [
@@ -35,7 +35,9 @@ internal static class ProxyFigures
                 number => EchoServer.CallAsync(throughProxy, number, cancellationToken),
                 number => CallToolAsync(throughPeer, local, number, cancellationToken),
                 number => EchoServer.CallAsync(bare, number, cancellationToken),
-                _ => pair.Caller.Api.CallAsync("node.info", cancellationToken: cancellationToken),
+                _ => pair.AskIfReadyAsync(cancellationToken),
+                _ => pair.AskGuardAsync(cancellationToken),
+                number => InvokeAsync(local, number, hasKey: true),
             ],
             cancellationToken
         );
@@ -47,9 +49,11 @@ internal static class ProxyFigures
             new Figure("the same, p99", P99(0), "ms", P99(2), Beside, RatioAtMost: 1),
             new Figure("tool.invoke, remote, free, of a stdio server, p50", P50(1), "ms", P50(2), Beside, RatioAtMost: 1),
             new Figure("the same, p99", P99(1), "ms", P99(2), Beside, RatioAtMost: 1),
+            new Figure("tool.invoke, local, with an idempotency key as the SDKs send it, p50", P50(7), "ms", P50(2), Beside),
             new Figure("call_tool at the peer's /mcp, local, by the proxy's client, p50", P50(3), "ms", P50(2), Beside),
-            new Figure("part of each: the stdio server itself, p50", P50(4), "ms"),
-            new Figure("part of tool.invoke: a request to the local API that runs no tool, p50", P50(5), "ms"),
+            new Figure("part of each: the stdio server itself, p50", P50(4), "ms", P50(2), Beside),
+            new Figure("part of tool.invoke: HTTP alone (/readyz), p50", P50(5), "ms", P50(2), Beside),
+            new Figure("part of tool.invoke: HTTP, JSON-RPC and a question to the session (guard.check), p50", P50(6), "ms", P50(2), Beside),
         ];
     }
 

@@ -14,8 +14,8 @@ internal static class SpeedCommand
         }.AcceptOnlyFromAmong([.. SpeedScenario.PartNames]);
         var command = new Command(
             "speed",
-            "Free calls beside an MCP proxy and nats-server, one stream beside encrypted TCP, and calls with many peers connected and many tools known; "
-                + "each figure with its bar."
+            "Free calls beside an MCP proxy and nats-server, gossip beside js-libp2p, one stream beside encrypted TCP, "
+                + "and all with many peers connected and many tools known; each figure with its bar."
         )
         {
             only,

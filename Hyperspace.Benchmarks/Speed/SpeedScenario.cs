@@ -9,9 +9,13 @@ internal static class SpeedScenario
     [
         ("proxy", (_, cancellationToken) => ProxyFigures.MeasureAsync(cancellationToken)),
         ("nats", (_, cancellationToken) => NatsFigures.MeasureAsync(cancellationToken)),
+        ("gossip", (_, cancellationToken) => BareGossipFigures.MeasureAsync(cancellationToken)),
         ("stream", (_, cancellationToken) => StreamFigures.MeasureAsync(cancellationToken)),
         ("growth-peers", GrowthFigures.ByPeersAsync),
         ("growth-tools", GrowthFigures.ByToolsAsync),
+        ("growth-pay", GrowthFigures.OfSalesAsync),
+        ("growth-stream", GrowthFigures.OfStreamAsync),
+        ("growth-session", (_, cancellationToken) => GrowthFigures.OfSessionAsync(cancellationToken)),
     ];
 
     /// <summary>Names of the parts, in their order.</summary>

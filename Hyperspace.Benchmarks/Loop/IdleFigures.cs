@@ -1,0 +1,68 @@
+using System.Globalization;
+using Hyperspace.Host;
+
+namespace Hyperspace.Benchmarks.Loop;
+
+/// <summary>What a peer costs that nobody asks for anything, with one neighbour.</summary>
+internal static class IdleFigures
+{
+    private static readonly TimeSpan AfterStart = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan AfterCalls = TimeSpan.FromMinutes(4);
+
+    /// <summary>After its start, and after calls; takes eight minutes.</summary>
+    /// <param name="program">The build's <c>hyperspace.dll</c>; null: this one.</param>
+    /// <param name="cancellationToken">Ends it.</param>
+    public static async Task<IReadOnlyList<Figure>> MeasureAsync(string? program, CancellationToken cancellationToken)
+    {
+        var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
+        ChildPeerOptions Options(string name, string? bootstrap) => new(name, Path.Combine(directory.FullName, name), bootstrap) { Program = program };
+        try
+        {
+            await using var provider = await ChildPeer.StartAsync(Options("provider", null), cancellationToken);
+            await using var caller = await ChildPeer.StartAsync(Options("caller", provider.Listen), cancellationToken);
+            var afterStart = await AfterStartAsync(caller, cancellationToken);
+            await LoopScenario.CallsAsync(provider, caller, directory, cancellationToken);
+            await Task.Delay(AfterCalls, cancellationToken);
+            return [.. afterStart, .. Memory(caller, "the caller four minutes after 10,000 calls")];
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+
+    /// <summary>In its first minute the runtime still compiles what the start and the timers have called often.</summary>
+    private static async Task<IReadOnlyList<Figure>> AfterStartAsync(ChildPeer peer, CancellationToken cancellationToken)
+    {
+        await Task.Delay(AfterStart, cancellationToken);
+        var (first, memory) = (await MinuteAsync(), Memory(peer, "an idle peer").ToList());
+        await MinuteAsync();
+        return
+        [
+            new Figure("processor time of an idle peer in its first minute", first, "ms"),
+            new Figure("processor time of an idle peer in its third minute", await MinuteAsync(), "ms"),
+            .. memory,
+        ];
+
+        async Task<double> MinuteAsync()
+        {
+            var before = LoopScenario.ProcessorMs(peer);
+            await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
+            return LoopScenario.ProcessorMs(peer) - before;
+        }
+    }
+
+    /// <summary>The working set; and on Linux what of it is no page of a program file, which the system can't take back.</summary>
+    public static IEnumerable<Figure> Memory(ChildPeer peer, string of)
+    {
+        yield return new Figure($"working set of {of}", LoopScenario.WorkingSetMiB(peer), "MiB");
+        if (OperatingSystem.IsLinux())
+        {
+            var own = File.ReadLines($"/proc/{peer.ProcessId}/status")
+                .Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
+                .Where(words => words is ["RssAnon:" or "RssShmem:", _, "kB"])
+                .Sum(words => long.Parse(words[1], CultureInfo.InvariantCulture));
+            yield return new Figure($"working set of {of}, without program files", own / 1024.0, "MiB");
+        }
+    }
+}

@@ -1,0 +1,65 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using Hyperspace.Benchmarks.Loop;
+
+namespace Hyperspace.Benchmarks.Profiles;
+
+/// <summary><c>profile</c>: where peers spend their processor time.</summary>
+internal static class ProfileCommand
+{
+    public static Command Create(Option<bool> json)
+    {
+        var only = new Option<string[]>("--only")
+        {
+            Description = $"Loads to sample: {string.Join(", ", ProfileScenario.LoadNames)}; may be repeated (default all).",
+            AllowMultipleArgumentsPerToken = true,
+        }.AcceptOnlyFromAmong([.. ProfileScenario.LoadNames]);
+        var command = new Command("profile", "Where peers spend their processor time under the loads of speed, compare and payments. Needs Linux and perf.")
+        {
+            only,
+        };
+        command.SetAction(
+            async (parsed, cancellationToken) =>
+            {
+                if (await Perf.WhyNotAsync(cancellationToken) is { } reason)
+                {
+                    await Console.Error.WriteLineAsync(reason);
+                    return 2;
+                }
+
+                var profiles = await ProfileScenario.RunAsync(
+                    parsed.GetValue(only) ?? [],
+                    parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine,
+                    cancellationToken
+                );
+                Console.Out.WriteLine(
+                    parsed.GetValue(json)
+                        ? JsonSerializer.Serialize(new { profiles, machine = LoopReport.Machine() }, JsonSerializerOptions.Web)
+                        : Table(profiles)
+                );
+                return 0;
+            }
+        );
+        return command;
+    }
+
+    private static string Table(IReadOnlyList<Profile> profiles)
+    {
+        string Row(string name, Func<Profile, FormattableString> cell) =>
+            $"| {name} | {string.Join(" | ", profiles.Select(profile => cell(profile).ToString(CultureInfo.InvariantCulture)))} |";
+        return string.Join(
+            '\n',
+            [
+                LoopReport.Machine() + "\n",
+                Row("% of the samples", profile => $"{profile.Load}"),
+                "|---|" + string.Concat(profiles.Select(_ => "--:|")),
+                .. Profile.Parts.Select(part => Row(part, profile => $"{profile.Percent[part]:0}")),
+                Row("the costliest of our methods", profile => $"{profile.Costliest.Percent:0.0}"),
+                Row("samples", profile => $"{profile.Samples:N0}"),
+                "",
+                .. profiles.Select(profile => $"{profile.Load}: {profile.Costliest.Method}"),
+            ]
+        );
+    }
+}

@@ -1,0 +1,141 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using Hyperspace.Benchmarks.Loop;
+using Hyperspace.Benchmarks.Payments;
+using Hyperspace.Benchmarks.Speed;
+using Hyperspace.Host;
+
+namespace Hyperspace.Benchmarks.Profiles;
+
+/// <summary>Samples new peers under each load that has a goal: both peers where both take part, and after a warm-up where the goal has one.</summary>
+internal static class ProfileScenario
+{
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Sampled = TimeSpan.FromSeconds(6);
+
+    private static readonly (string Name, Func<CancellationToken, Task<string>> SampleAsync)[] Loads =
+    [
+        ("local", OfPair((pair, stop) => EchoAsync(pair, pair.Caller, stop))),
+        ("remote", OfPair((pair, stop) => EchoAsync(pair, pair.Provider, stop))),
+        ("paid", OfPair(PaidAsync)),
+        ("paid-64", OfPair(PaidAtOnceAsync)),
+        ("sessions-1", OfPair((pair, stop) => SessionsAsync(pair, 1, stop))),
+        ("sessions-16", OfPair((pair, stop) => SessionsAsync(pair, 16, stop))),
+        ("pay-8", SalesAsync),
+        ("gossip", OfPair(GossipAsync)),
+        ("idle", OfPair(IdleAsync)),
+        ("idle-1000", OfPair(AmongManyAsync)),
+    ];
+
+    /// <summary>Names of the loads, in their order.</summary>
+    public static IEnumerable<string> LoadNames => Loads.Select(load => load.Name);
+
+    /// <param name="only">Loads to sample; none: all.</param>
+    /// <param name="tell">Progress.</param>
+    /// <param name="cancellationToken">Gives up; every process ends.</param>
+    public static async Task<IReadOnlyList<Profile>> RunAsync(IReadOnlyCollection<string> only, Action<string> tell, CancellationToken cancellationToken)
+    {
+        var profiles = new List<Profile>();
+        foreach (var (name, sampleAsync) in Loads.Where(load => only.Count == 0 || only.Contains(load.Name)))
+        {
+            tell(name);
+            profiles.Add(Profile.Of(name, await sampleAsync(cancellationToken)));
+        }
+
+        return profiles;
+    }
+
+    private static Func<CancellationToken, Task<string>> OfPair(Func<PeerPair, CancellationToken, Task<string>> sampleAsync) =>
+        async stop =>
+        {
+            await using var pair = await PeerPair.StartAsync(stop, Perf.Environment);
+            try
+            {
+                return await sampleAsync(pair, stop);
+            }
+            finally
+            {
+                Perf.DeleteMap(pair.Caller);
+                Perf.DeleteMap(pair.Provider);
+            }
+        };
+
+    private static async Task<string> EchoAsync(PeerPair pair, ChildPeer at, CancellationToken stop)
+    {
+        var tool = await pair.RegisterEchoAsync(at, stop);
+        return await RepeatedAsync(
+            [.. new[] { pair.Caller, at }.Distinct()],
+            () => pair.CallAsync(tool, new JsonObject { ["text"] = EchoServer.Text(0) }, stop),
+            stop
+        );
+    }
+
+    private static async Task<string> PaidAsync(PeerPair pair, CancellationToken stop)
+    {
+        var tool = await pair.RegisterSearchAsync(pair.Provider, stop, 0.000001m);
+        return await RepeatedAsync([pair.Caller, pair.Provider], () => pair.CallAsync(tool, new JsonObject { ["query"] = "fox" }, stop), stop);
+    }
+
+    private static async Task<string> PaidAtOnceAsync(PeerPair pair, CancellationToken stop)
+    {
+        var tool = await pair.RegisterSearchAsync(pair.Provider, stop, 0.000001m);
+        return await RepeatedAsync([pair.Caller, pair.Provider], () => LoopScenario.PaidPerSecondAsync(pair.Caller, tool, 50, stop), stop);
+    }
+
+    private static Task<string> SessionsAsync(PeerPair pair, int atOnce, CancellationToken stop) =>
+        RepeatedAsync([pair.Caller], () => LoopScenario.SessionsPerSecondAsync(pair.Caller, atOnce, Sampled, stop), stop);
+
+    private static async Task<string> SalesAsync(CancellationToken stop)
+    {
+        await using var shop = await ShopFigures.StartAsync(stop, Perf.Environment);
+        try
+        {
+            await shop.SellAsync(1, Sampled, stop);
+            return await Perf.SampleAsync([shop.Peer], () => shop.SellAsync(8, Sampled, stop), stop);
+        }
+        finally
+        {
+            Perf.DeleteMap(shop.Peer);
+        }
+    }
+
+    private static async Task<string> GossipAsync(PeerPair pair, CancellationToken stop)
+    {
+        using var gossip = await GossipFigures.SubscribeAsync(pair.Provider, pair.Caller, stop);
+        await GossipFigures.MeasureAsync([gossip], stop);
+        return await RepeatedAsync([pair.Caller, pair.Provider], OneAsync, stop);
+
+        async Task OneAsync()
+        {
+            await gossip.SendAsync(0, stop);
+            await Task.Delay(GossipFigures.Pause, stop);
+        }
+    }
+
+    private static async Task<string> IdleAsync(PeerPair pair, CancellationToken stop)
+    {
+        await Task.Delay(TimeSpan.FromSeconds(3), stop);
+        return await Perf.SampleAsync([pair.Caller], () => Task.Delay(TimeSpan.FromMinutes(1), stop), stop);
+    }
+
+    private static async Task<string> AmongManyAsync(PeerPair pair, CancellationToken stop)
+    {
+        await using var neighbours = await GossipingPeers.ConnectAsync(pair.Caller.Listen, 999, stop);
+        await Task.Delay(Sampled, stop);
+        return await Perf.SampleAsync([pair.Caller], () => Task.Delay(Sampled, stop), stop);
+    }
+
+    private static async Task<string> RepeatedAsync(IReadOnlyList<ChildPeer> peers, Func<Task> onceAsync, CancellationToken stop)
+    {
+        await ForAsync(WarmUp);
+        return await Perf.SampleAsync(peers, () => ForAsync(Sampled), stop);
+
+        async Task ForAsync(TimeSpan duration)
+        {
+            for (var clock = Stopwatch.StartNew(); clock.Elapsed < duration; )
+            {
+                await onceAsync();
+            }
+        }
+    }
+}

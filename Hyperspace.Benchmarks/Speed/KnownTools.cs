@@ -1,0 +1,63 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Benchmarks.Loop;
+using Hyperspace.Benchmarks.Scale;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host;
+
+namespace Hyperspace.Benchmarks.Speed;
+
+/// <summary>Has a peer know many tools of others, by signed records that a neighbour gossips.</summary>
+internal static class KnownTools
+{
+    private const int ToolsInRecord = 100;
+    private const int RecordsAtOnce = 20;
+
+    /// <summary>Ends when the peer has taken in so many tools, and has no more to do with them.</summary>
+    /// <exception cref="InvalidOperationException">It does not find them.</exception>
+    public static async Task TellAsync(ChildPeer peer, int count, CancellationToken cancellationToken)
+    {
+        await using var neighbours = await GossipingPeers.ConnectAsync(peer.Listen, 1, cancellationToken);
+        await CapabilityFigures.UntilAsync(() => neighbours[0].SubscribersOf(Topics.Capabilities).Count > 0, cancellationToken);
+        var tools = ScaleLoad.Capabilities(count).SelectMany(offered => offered.Capabilities).Select(ToolOf).ToList();
+        await CapabilityFigures.PublishAsync(neighbours[0], tools.Chunk(ToolsInRecord).Select(Record), cancellationToken, RecordsAtOnce);
+        await CapabilityFigures.QuietAsync(peer, cancellationToken);
+        await CheckAsync(peer, tools, cancellationToken);
+    }
+
+    private static ToolDefinition ToolOf(Capability capability) =>
+        new(
+            capability.Name,
+            capability.Description,
+            capability.Tags,
+            """{"type":"object","required":["query"],"properties":{"query":{"type":"string"}}}""",
+            Amount.MicroUsdc(100)
+        );
+
+    private static ReadOnlyMemory<byte> Record(IReadOnlyList<ToolDefinition> tools)
+    {
+        var author = CapabilityFigures.Author();
+        using var keys = author.Keys;
+        var record = CapabilityRecords.Build(author, new PeerOptions { DataDirectory = "" }, [], tools, [], 1);
+        return CapabilityRecords.Seal(author, record, new HybridClock(TimeProvider.System).Next()).Bytes;
+    }
+
+    private static async Task CheckAsync(ChildPeer peer, IReadOnlyList<ToolDefinition> tools, CancellationToken cancellationToken)
+    {
+        // One of every tenth record, and the last.
+        foreach (var tool in tools.Where((_, i) => i % (10 * ToolsInRecord) == 0).Append(tools[^1]))
+        {
+            var query = new JsonObject { ["query"] = tool.Name, ["timeoutMs"] = 100 };
+            var found = await peer.Api.CallAsync("tool.discover", query, cancellationToken);
+            if (!found!.AsArray().Any(t => t!["name"]!.GetValue<string>() == tool.Name))
+            {
+                throw new InvalidOperationException($"The record of {tool.Name} did not arrive.");
+            }
+        }
+    }
+}

@@ -1,0 +1,39 @@
+using Hyperspace.Benchmarks.Profiles;
+
+namespace Hyperspace.Tests.Profiles;
+
+public class ProfileTests
+{
+    private const string Ours =
+        "instance void [Hyperspace.Actors] Hyperspace.Actors.State.SessionActor::OnCommand(class [Akka]Akka.Actor.IActorRef)[OptimizedTier1]";
+
+    [Theory]
+    [InlineData(
+        "our other code",
+        ".NET TP Worker",
+        "instance void [System.Private.CoreLib] System.Collections.Generic.List`1[System.__Canon]::Add(!0)[OptimizedTier1]"
+    )]
+    [InlineData(
+        "our other code",
+        ".NET TP Worker",
+        "class [Akka]Akka.Actor.Props [System.Private.CoreLib] System.Lazy`1[Akka.Actor.Props]::get_Value()[PreJIT]"
+    )]
+    [InlineData("Akka", ".NET TP Worker", "instance void [Akka] Akka.Actor.FutureActorRef`1[System.__Canon]::TellInternal(object)[OptimizedTier1]")]
+    [InlineData("syncs of the disk", "journal", "fsync")]
+    [InlineData("compiling", ".NET Tiered Com", "futex_wait")]
+    public void A_sample_counts_for_the_innermost_frame_that_tells_a_part(string part, string thread, string innermost)
+    {
+        var profile = Profile.Of("load", Sample(thread, innermost, Ours) + Sample(".NET TP Worker", Ours));
+
+        Assert.Equal(2, profile.Samples);
+        Assert.Equal(part == "our other code" ? 100 : 50, profile.Percent[part]);
+        Assert.Equal(new MethodShare("Hyperspace.Actors.State.SessionActor::OnCommand", profile.Percent["our other code"]), profile.Costliest);
+    }
+
+    [Fact]
+    public void Samples_without_names_are_no_profile() =>
+        Assert.Throws<InvalidOperationException>(() => Profile.Of("load", Sample(".NET TP Worker", "[unknown]")));
+
+    private static string Sample(string thread, params string[] frames) =>
+        $"{thread} \n\tffffffff81000000 futex_wake ([kernel.kallsyms])\n{string.Concat(frames.Select(frame => $"\t    7f3a10 {frame} (perf-1.map)\n"))}\n";
+}
