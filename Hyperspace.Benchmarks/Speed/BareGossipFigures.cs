@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Hyperspace.Benchmarks.Libp2p;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Tests.Interop;
@@ -22,7 +23,9 @@ internal static class BareGossipFigures
             throw new InvalidOperationException($"Gossip is measured beside js-libp2p: {missing}");
         }
 
-        var other = Contestant.Js(Line);
+        // Not Contestant.Js, whose peers read their messages themselves.
+        var start = new ProcessStartInfo("node", ["peer.mjs", "{}"]) { WorkingDirectory = NpmFolder.PathOf($"libp2p-{Line}") };
+        var other = new Contestant($"js-libp2p {Line}", () => JsonLinesPeer.StartAsync("js-libp2p", start));
         await using var pair = await PeerPair.StartAsync(cancellationToken);
         using var peers = await GossipFigures.SubscribeAsync(pair.Provider, pair.Caller, cancellationToken);
 
