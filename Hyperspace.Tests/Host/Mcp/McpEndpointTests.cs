@@ -117,9 +117,12 @@ public sealed partial class McpEndpointTests(PeerProcessFixture buyer, PaidPeerF
         await timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => impatient.AsTask());
 
-        var again = PublishedAsync(client, "call_tool", Call("slow"));
+        // The tool answers when the peer has the second call: before that, the peer may not know yet that nobody takes the first answer.
+        var told = new Told();
+        var again = client.CallToolAsync("call_tool", Call("slow"), told).AsTask();
+        await told.First.Task.WaitAsync(TimeSpan.FromSeconds(15));
         gate.Open();
-        Assert.Equal($"served {_served + 1}", await again);
+        Assert.Equal($"served {_served + 1}", Assert.IsType<TextContentBlock>((await again).Content[0]).Text);
         Assert.StartsWith("0.99 USDC left", await PublishedAsync(client, "status", []), StringComparison.Ordinal);
 
         // That answer was taken: the next call is another one.
