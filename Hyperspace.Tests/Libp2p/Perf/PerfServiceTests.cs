@@ -50,8 +50,9 @@ public class PerfServiceTests
         var request = new byte[8];
         BinaryPrimitives.WriteUInt64BigEndian(request, wanted);
         await using var stream = await one.Switch.OpenStreamAsync(two.PeerId, [PerfService.Protocol]);
-        await stream.WriteAsync(request.AsMemory(0, length));
-        await stream.CloseWriteAsync();
+
+        // With its end: the reset may come before a second write.
+        await stream.WriteLastAsync(request.AsMemory(0, length));
         await Assert.ThrowsAnyAsync<IOException>(async () => await stream.ReadAsync(new byte[1]));
     }
 }
