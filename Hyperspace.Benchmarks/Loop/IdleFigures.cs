@@ -52,7 +52,7 @@ internal static class IdleFigures
         }
     }
 
-    /// <summary>The working set; and on Linux what of it is no page of a program file, which the system can't take back.</summary>
+    /// <summary>The working set; and on Linux the same without pages of program files, which the system can take back.</summary>
     public static IEnumerable<Figure> Memory(ChildPeer peer, string of)
     {
         yield return new Figure($"working set of {of}", LoopScenario.WorkingSetMiB(peer), "MiB");

@@ -57,27 +57,26 @@ internal static class GrowthFigures
     /// <summary>What a sale to an mppx client costs, by peers and by tools.</summary>
     public static async Task<IReadOnlyList<Figure>> OfSalesAsync(Action<string> tell, CancellationToken cancellationToken)
     {
-        async Task<IReadOnlyList<Figure>> SellAsync(ShopFigures shop) =>
-            [
-                new Figure(
-                    "/pay, 8 at once, processor time",
-                    (await shop.SellAsync(SalesAtOnce, Sales, cancellationToken))["processorMs"]!.GetValue<double>(),
-                    "ms"
-                ),
-            ];
+        var byPeers = await AtEachAsync(Connected, "connected peers", tell, async count =>
+        {
+            await using var shop = await ShopFigures.StartAsync(cancellationToken);
+            await SellAsync(shop);
+            return await AmongAsync(shop.Peer.Listen, count, () => SellAsync(shop), cancellationToken);
+        });
+        var byTools = await AtEachAsync(Known, "known tools", tell, async count =>
+        {
+            await using var shop = await ShopFigures.StartAsync(cancellationToken);
+            await SellAsync(shop);
+            await KnownTools.TellAsync(shop.Peer, count, cancellationToken);
+            return await SellAsync(shop);
+        });
+        return [.. byPeers, .. byTools];
 
-        return [.. await AtEachAsync(Connected, "connected peers", tell, async count =>
-            {
-                await using var shop = await ShopFigures.StartAsync(cancellationToken);
-                await SellAsync(shop);
-                return await AmongAsync(shop.Peer.Listen, count, () => SellAsync(shop), cancellationToken);
-            }), .. await AtEachAsync(Known, "known tools", tell, async count =>
-            {
-                await using var shop = await ShopFigures.StartAsync(cancellationToken);
-                await SellAsync(shop);
-                await KnownTools.TellAsync(shop.Peer, count, cancellationToken);
-                return await SellAsync(shop);
-            })];
+        async Task<IReadOnlyList<Figure>> SellAsync(ShopFigures shop)
+        {
+            var sold = await shop.SellAsync(SalesAtOnce, Sales, cancellationToken);
+            return [new Figure("/pay, 8 at once, processor time", sold["processorMs"]!.GetValue<double>(), "ms")];
+        }
     }
 
     /// <summary>One stream, by peers. It is served by <c>hyperspace net</c>, which knows no tools.</summary>

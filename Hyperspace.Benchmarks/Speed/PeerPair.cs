@@ -7,7 +7,7 @@ namespace Hyperspace.Benchmarks.Speed;
 /// <summary>Two peers in processes of their own, of which one calls, and the session that it calls in.</summary>
 internal sealed class PeerPair : IAsyncDisposable
 {
-    /// <summary>Then the next session begins: one keeps 10,000 steps.</summary>
+    /// <summary>Calls before the next session begins: a session keeps 10,000 steps.</summary>
     public const int CallsInSession = 9_000;
 
     private readonly DirectoryInfo _directory;
