@@ -1,6 +1,6 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Embedding;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
@@ -11,6 +11,7 @@ using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.State;

@@ -1,6 +1,4 @@
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.SharedTables;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Matrix;
@@ -10,11 +8,13 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Prices;
+using Hyperspace.Actors.Tools.Registry;
 
 namespace Hyperspace.Actors;
 

@@ -1,7 +1,10 @@
 using System.CommandLine;
-using Hyperspace.Host.CommandLine;
-using Hyperspace.Host.Mcp.Stdio;
-using Hyperspace.Host.Net;
+using Hyperspace.Host.Cli;
+using Hyperspace.Host.Cli.Commands;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Mcp;
+using Hyperspace.Host.Cli.Net;
+using Hyperspace.Host.Common;
 using Spectre.Console;
 
 var root = new RootCommand("Hyperspace: the gossiping agents protocol. Discover, run, settle, learn, gossip; no server anywhere.")

@@ -2,15 +2,15 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using ArchUnitNET.Domain;
 using ArchUnitNET.Loader;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests;
 
-/// <summary>Holds the arrows of docs/architecture.md: Host → {Client, Actors → {Libp2p, Contracts}}, and one way between the folders of Actors.</summary>
+/// <summary>Enforces the dependency rules of docs/architecture.md between projects, folders and subfolders.</summary>
 public partial class ArchitectureTests
 {
     private static readonly Dictionary<string, string[]> ProjectArrows = new()
@@ -25,28 +25,49 @@ public partial class ArchitectureTests
         ["Hyperspace.Benchmarks"] = ["Hyperspace.Host"],
     };
 
-    // A primitive knows the engine and identities, and talks to the actors of others in the records of Contracts; further
-    // arrows are for pure code that two need, and run one way.
-    private static readonly Dictionary<string, string[]> FolderArrows = new()
+    private static readonly string[] Infrastructure = ["Common", "Configuration", "Persistence", "Engine", "Telemetry", "Models", "Evm", "Identity", "Cluster"];
+
+    // Primitives exchange the records of Contracts. A direct dependency is for shared code, and must be listed here.
+    private static readonly OrderedDictionary<string, string[]> PrimitiveDependencies = new()
     {
-        ["Engine"] = [],
-        ["Embedding"] = ["Engine"],
-        ["Evm"] = [],
         ["Guard"] = [],
-        ["Identity"] = ["Evm"],
-        ["Replication"] = ["Engine", "Identity"],
-        ["Transport"] = ["Engine", "Identity"],
-        ["State"] = ["Engine", "Guard"],
-        ["Chain"] = ["Engine", "Evm", "Identity"],
-        ["Micropayments"] = ["Chain", "Engine", "Evm", "Identity", "Replication"],
-        ["Reputation"] = ["Engine", "Identity", "Replication"],
-        ["Memory"] = ["Embedding", "Engine", "Guard", "Identity", "Replication", "Reputation"],
-        ["Matrix"] = ["Embedding", "Engine", "Guard", "Identity", "Replication", "Reputation"],
-        ["Tools"] = ["Chain", "Engine", "Identity", "Matrix", "Micropayments", "Replication", "Reputation"],
-        ["Tasks"] = ["Engine", "Identity", "Replication", "Reputation", "State", "Tools"],
-        ["Takeover"] = ["Engine", "Identity", "Memory", "Micropayments"],
-        ["Learning"] = ["Engine", "Guard", "Identity", "Replication", "Reputation"],
+        ["Replication"] = [],
+        ["Transport"] = [],
+        ["Chain"] = [],
+        ["State"] = ["Guard"],
+        ["Micropayments"] = ["Chain", "Replication"],
+        ["Reputation"] = ["Replication"],
+        ["Memory"] = ["Guard", "Replication", "Reputation"],
+        ["Matrix"] = ["Guard", "Replication", "Reputation"],
+        ["Learning"] = ["Guard", "Replication", "Reputation"],
+        ["Tools"] = ["Chain", "Matrix", "Micropayments", "Replication", "Reputation"],
+        ["Tasks"] = ["Replication", "Reputation", "State", "Tools"],
     };
+
+    // Lowest layer first. A folder may use only the folders before it. Files in a project's root wire the folders together and may use all of them.
+    private static readonly Dictionary<string, string[]> Layers = new()
+    {
+        ["Hyperspace.Actors"] = [.. Infrastructure, .. PrimitiveDependencies.Keys],
+        ["Hyperspace.Host"] = ["Common", "Api", "Endpoints", "Process", "Cli"],
+    };
+
+    // The subfolders of these primitives still depend on each other in a cycle. Entries may only be removed.
+    private static readonly string[] FoldersWithCycles =
+    [
+        "Hyperspace.Actors.Learning",
+        "Hyperspace.Actors.Matrix",
+        "Hyperspace.Actors.Memory",
+        "Hyperspace.Actors.Tasks",
+    ];
+
+    // Read from the compiled code: source text would miss relative names and count comments.
+    private static readonly Lazy<HashSet<(string From, string To)>> NamespaceDependencies = new(() =>
+        [
+            .. from type in new ArchLoader().LoadAssemblies(typeof(PeerOptions).Assembly, typeof(PeerProcess).Assembly).Build().Types
+            from dependency in type.Dependencies
+            select (type.Namespace?.FullName ?? "", dependency.Target.Namespace?.FullName ?? ""),
+        ]
+    );
 
     [Fact]
     public void Project_references_are_the_arrows_of_the_design()
@@ -72,31 +93,42 @@ public partial class ArchitectureTests
         }
     }
 
-    [Fact]
-    public void Folders_of_actors_use_each_other_exactly_as_the_table_says()
+    [Theory]
+    [InlineData("Hyperspace.Actors")]
+    [InlineData("Hyperspace.Host")]
+    public void Folders_depend_only_on_lower_layers(string project)
     {
-        // From the compiled code: source text would miss relative names, and count comments.
-        var arrows =
-            from type in new ArchLoader().LoadAssembly(typeof(PeerOptions).Assembly).Build().Types
-            from dependency in type.Dependencies
-            let arrow = (From: FolderOf(type), To: FolderOf(dependency.Target))
-            where arrow.From is not null && arrow.To is not null && arrow.From != arrow.To
-            select $"{arrow.From} -> {arrow.To}";
-        var expected = FolderArrows.SelectMany(folder => folder.Value.Select(other => $"{folder.Key} -> {other}"));
-        Assert.Equal(expected.Order(StringComparer.Ordinal), arrows.Distinct().Order(StringComparer.Ordinal));
-
-        var folders = Directory.GetDirectories(Path.Combine(Root(), "Hyperspace.Actors")).Select(Path.GetFileName).Where(f => f is not ("bin" or "obj"));
-        Assert.Equal(FolderArrows.Keys.Order(StringComparer.Ordinal), folders.Order(StringComparer.Ordinal)!);
+        string[] layers = [.. Layers[project], ""];
+        Assert.Equal(Layers[project].Order(StringComparer.Ordinal), SubfoldersOf(project).Order(StringComparer.Ordinal));
+        Assert.DoesNotContain(DependenciesWithin(project), dependency => Array.IndexOf(layers, dependency.From) < Array.IndexOf(layers, dependency.To));
     }
 
     [Fact]
-    public void Arrows_between_folders_have_no_cycle()
+    public void Primitives_depend_on_each_other_exactly_as_listed()
     {
-        // Removes folders without arrows to the others, until none is left; those of a cycle always have one.
-        var left = FolderArrows.Keys.ToHashSet(StringComparer.Ordinal);
-        while (left.RemoveWhere(folder => !FolderArrows[folder].Any(left.Contains)) > 0) { }
+        var actual = DependenciesWithin("Hyperspace.Actors").Where(d => PrimitiveDependencies.ContainsKey(d.From) && PrimitiveDependencies.ContainsKey(d.To));
+        var expected = PrimitiveDependencies.SelectMany(primitive => primitive.Value.Select(other => (primitive.Key, other)));
+        Assert.Equal(expected.Order(), actual.Order());
+    }
 
-        Assert.Empty(left);
+    [Fact]
+    public void Subfolders_have_no_dependency_cycles()
+    {
+        var cyclic = Layers.Keys.SelectMany(FolderAndDescendants).Where(folder => HasCycle(DependenciesWithin(folder)));
+        Assert.Equal(FoldersWithCycles, cyclic.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Namespaces_match_folders()
+    {
+        // The dependency tests read namespaces, so they check folders only if both agree.
+        var misplaced =
+            from project in Layers.Keys
+            from folder in FolderAndDescendants(project)
+            from file in Directory.EnumerateFiles(PathOf(folder), "*.cs")
+            where Path.GetFileName(file) != "Program.cs" && !File.ReadLines(file).Contains($"namespace {folder};")
+            select file;
+        Assert.Empty(misplaced);
     }
 
     [Fact]
@@ -131,7 +163,44 @@ public partial class ArchitectureTests
     private static bool IsOursOrAkka(AssemblyName name) =>
         name.Name!.StartsWith("Hyperspace", StringComparison.Ordinal) || name.Name.StartsWith("Akka", StringComparison.Ordinal);
 
-    private static string? FolderOf(IType type) => type.Namespace?.FullName.Split('.') is ["Hyperspace", "Actors", var folder, ..] ? folder : null;
+    /// <summary>The dependencies between the direct subfolders of a namespace. The folder's own files have the empty name.</summary>
+    private static HashSet<(string From, string To)> DependenciesWithin(string folder)
+    {
+        var subfolders = SubfoldersOf(folder).ToList();
+
+        // Generated protobuf code has a namespace without a folder and is left out.
+        string? Child(string name) => name == folder ? "" : subfolders.Find(child => $"{name}.".StartsWith($"{folder}.{child}.", StringComparison.Ordinal));
+
+        return
+        [
+            .. from dependency in NamespaceDependencies.Value
+            where dependency.From.StartsWith(folder, StringComparison.Ordinal)
+            let source = Child(dependency.From)
+            let target = Child(dependency.To)
+            where source is not null && target is not null && source != target
+            select (source, target),
+        ];
+    }
+
+    private static bool HasCycle(HashSet<(string From, string To)> dependencies)
+    {
+        // Repeatedly removes dependencies on folders that have none of their own. Only a cycle survives.
+        while (dependencies.RemoveWhere(dependency => dependencies.All(other => other.From != dependency.To)) > 0) { }
+
+        return dependencies.Count > 0;
+    }
+
+    private static IEnumerable<string> FolderAndDescendants(string folder) =>
+        SubfoldersOf(folder).SelectMany(child => FolderAndDescendants($"{folder}.{child}")).Prepend(folder);
+
+    private static IEnumerable<string> SubfoldersOf(string folder) =>
+        new DirectoryInfo(PathOf(folder)).EnumerateDirectories().Select(directory => directory.Name).Where(name => name is not ("bin" or "obj"));
+
+    private static string PathOf(string folder)
+    {
+        var parts = folder.Split('.');
+        return Path.Combine([Root(), $"{parts[0]}.{parts[1]}", .. parts[2..]]);
+    }
 
     private static string Root([CallerFilePath] string thisFile = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(thisFile)!, ".."));
 

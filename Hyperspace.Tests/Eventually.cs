@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests;
 

@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Tools;
-using Hyperspace.Host.JsonRpc;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests;

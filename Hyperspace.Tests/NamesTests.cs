@@ -2,10 +2,10 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Google.Protobuf.Reflection;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,7 @@
 using System.Numerics;
 using Google.Protobuf;
 using Hyperspace.Actors.Chain.Journal;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Chain;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Numerics;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;

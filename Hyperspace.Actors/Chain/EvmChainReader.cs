@@ -1,5 +1,5 @@
 using System.Numerics;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Chain;
 

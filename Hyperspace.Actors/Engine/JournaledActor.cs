@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Engine;

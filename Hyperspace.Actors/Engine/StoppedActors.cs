@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
-using Hyperspace.Actors.Engine.Clustering;
 
 namespace Hyperspace.Actors.Engine;
 
@@ -22,9 +21,13 @@ internal sealed class StoppedActors : HandlerActor, IWithTimers
     // After so long without another failure it is the first again. Longer than the longest pause.
     private static readonly TimeSpan Memory = TimeSpan.FromMinutes(2);
     private readonly Dictionary<ActorPath, (object Answer, int Times)> _stopped = [];
+    private readonly Func<DeadLetter, bool> _tryRedeliver;
 
-    public StoppedActors()
+    /// <summary>Creates the actor.</summary>
+    /// <param name="tryRedeliver">Delivers a message that the stopped entity would only have forwarded. Returns false for any other message.</param>
+    public StoppedActors(Func<DeadLetter, bool> tryRedeliver)
     {
+        _tryRedeliver = tryRedeliver;
         Receive<StoppedByJournal>(OnStopped);
         Receive<DeadLetter>(Answer);
         Receive<StartAgain>(again =>
@@ -86,12 +89,7 @@ internal sealed class StoppedActors : HandlerActor, IWithTimers
         {
             if (_stopped.TryGetValue(path, out var stopped))
             {
-                if (letter.Message is ICallCommand call)
-                {
-                    // The entity would only have handed it on; the call hears of the journal when it asks the entity.
-                    PeerCluster.Of(Context.System)!.Inbound.Receive(call, letter.Sender);
-                }
-                else
+                if (!_tryRedeliver(letter))
                 {
                     letter.Sender.Tell(stopped.Answer, ActorRefs.NoSender);
                 }

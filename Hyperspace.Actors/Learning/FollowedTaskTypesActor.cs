@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Akka.Persistence;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 

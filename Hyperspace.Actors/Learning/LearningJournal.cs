@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning;

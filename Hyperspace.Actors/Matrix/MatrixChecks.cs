@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Matrix;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Embedding;
-using Hyperspace.Actors.Engine.SharedTables;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;

@@ -1,7 +1,6 @@
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Reputation;

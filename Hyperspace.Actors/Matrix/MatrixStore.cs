@@ -1,8 +1,9 @@
 using System.Runtime.InteropServices;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.SharedTables;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix;

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Contracts;

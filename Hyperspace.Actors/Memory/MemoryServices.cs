@@ -1,11 +1,11 @@
 using Akka.Actor;
-using Hyperspace.Actors.Embedding;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Memory.Shards;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Libp2p;

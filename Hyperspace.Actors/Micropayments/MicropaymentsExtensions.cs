@@ -3,10 +3,13 @@ using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p.Rpc;
 

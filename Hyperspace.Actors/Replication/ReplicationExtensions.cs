@@ -1,6 +1,8 @@
 using System.Collections.Frozen;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Reputation.Journal;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;

@@ -1,5 +1,5 @@
 using System.Collections.Frozen;
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Cluster.Transport;
 
 namespace Hyperspace.Actors.Reputation;
 
@@ -24,10 +24,10 @@ internal sealed class TrustTable
     }
 
     /// <summary>What is known of one peer.</summary>
-    internal readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence) : IClusterMessage;
+    internal readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence) : IInternalMessage;
 
     /// <summary>A table on its way to another process: a row for each peer.</summary>
-    internal sealed record Copy(string Self, string[] Peers, Row[] Rows, double OfStrangers, double OfOtherWitnesses) : IClusterMessage;
+    internal sealed record Copy(string Self, string[] Peers, Row[] Rows, double OfStrangers, double OfOtherWitnesses) : IInternalMessage;
 
     /// <summary>The table of a copy.</summary>
     public static TrustTable Of(Copy copy) =>

@@ -1,4 +1,6 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;
@@ -11,7 +13,7 @@ public static class SessionList
     /// <param name="limit">Most of them.</param>
     public static IReadOnlyList<SessionId> Newest(PeerOptions options, int limit)
     {
-        using var journal = Journals.Read(options, Journals.Default);
+        using var journal = JournalAccess.Read(options, Journals.Default);
         return [.. journal.Newest(SessionActor.Prefix, limit).Select(id => new SessionId(id[SessionActor.Prefix.Length..]))];
     }
 }

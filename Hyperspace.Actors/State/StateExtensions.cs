@@ -1,7 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 

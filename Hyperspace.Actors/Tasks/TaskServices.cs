@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;

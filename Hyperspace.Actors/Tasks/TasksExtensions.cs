@@ -1,7 +1,11 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Models;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks.Plans;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tasks.Journal;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;

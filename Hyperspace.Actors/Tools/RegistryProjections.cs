@@ -1,5 +1,7 @@
 using Akka.Actor;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Registry;
 
 namespace Hyperspace.Actors.Tools;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;

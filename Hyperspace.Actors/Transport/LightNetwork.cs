@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Switch;
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
@@ -33,7 +34,7 @@ internal static class MemberCalls
             ).Payload;
     }
 
-    internal sealed record CallPeer(string Peer, string Method, byte[] Payload, TimeSpan Deadline) : IClusterMessage;
+    internal sealed record CallPeer(string Peer, string Method, byte[] Payload, TimeSpan Deadline) : IInternalMessage;
 
-    internal sealed record PeerAnswer(byte[] Payload) : IClusterMessage;
+    internal sealed record PeerAnswer(byte[] Payload) : IInternalMessage;
 }

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.MulticastDns;

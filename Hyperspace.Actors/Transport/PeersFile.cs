@@ -1,5 +1,5 @@
 using System.Text;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Actors.Transport;

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Benchmarks.Clusters;

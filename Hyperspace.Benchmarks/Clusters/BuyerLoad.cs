@@ -3,8 +3,9 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Benchmarks.Clusters;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Takeover;
-using Hyperspace.Host;
-using Hyperspace.Host.Backups;
+using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Loop;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Takeover;
+using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host;
-using Hyperspace.Host.Backups;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Interop;

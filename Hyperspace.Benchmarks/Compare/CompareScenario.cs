@@ -1,5 +1,5 @@
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Compare;
 

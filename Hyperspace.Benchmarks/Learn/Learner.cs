@@ -32,7 +32,7 @@ internal sealed class Learner
         _described = described;
         _trusting = trusting;
         _random = random;
-        _reputation = ReputationState.Empty(name, new Actors.Engine.LearningOptions().Confirmations);
+        _reputation = ReputationState.Empty(name, new Actors.Configuration.LearningOptions().Confirmations);
         Trust = TrustTable.Of(_reputation, DateTimeOffset.UnixEpoch);
         _weightOf = trusting ? Trust.WeightOf : _ => 1;
         _ranker = new OutcomeRanker(Model, name, WeightOf);

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Loop;
 

@@ -3,15 +3,17 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
@@ -205,7 +207,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
             AskTimeout
         );
         Func<StreamedTokens, bool> take = streamed => (total = streamed.Total) > 0;
-        _system.ActorOf(Props.Create(() => new Hyperspace.Host.Methods.StreamReceiverActor(_tools, stream, take, ended)));
+        _system.ActorOf(Props.Create(() => new Hyperspace.Host.Api.Methods.StreamReceiverActor(_tools, stream, take, ended)));
         return await ended.Task.WaitAsync(AskTimeout, cancellationToken) is InvocationResult { Ok: true }
             ? total
             : throw new InvalidOperationException($"A stream of the benchmark failed: {await ended.Task}");

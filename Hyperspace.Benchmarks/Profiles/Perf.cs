@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Profiles;
 

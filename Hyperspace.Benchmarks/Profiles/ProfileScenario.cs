@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Payments;
 using Hyperspace.Benchmarks.Speed;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Profiles;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Mcp;
+using Hyperspace.Host.Endpoints.Mcp;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 

@@ -1,9 +1,10 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host;
-using Hyperspace.Host.Backups;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Host;
 

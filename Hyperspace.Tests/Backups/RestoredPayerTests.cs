@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host;
-using Hyperspace.Host.Backups;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Loop;
 

@@ -1,6 +1,6 @@
 using FsCheck.Xunit;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Chain;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Tests.Chain;
 

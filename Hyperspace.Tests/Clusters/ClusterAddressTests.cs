@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Clusters;
 

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Tests.Clusters;
 

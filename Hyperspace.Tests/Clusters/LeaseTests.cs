@@ -1,15 +1,15 @@
 using System.Net;
 using System.Net.Sockets;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Postgres;
-using Hyperspace.Actors.Engine.Sqlite;
+using Hyperspace.Actors.Cluster.Election;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Takeover;
-using Hyperspace.Host;
-using Hyperspace.Host.Backups;
-using Hyperspace.Host.CommandLine;
-using Hyperspace.Host.Health.Diagnosis;
-using Hyperspace.Tests.Loop;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Process;
 using Npgsql;
 
 namespace Hyperspace.Tests.Clusters;

@@ -5,7 +5,7 @@ using Akka.Event;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 using Microsoft.AspNetCore.Builder;
 

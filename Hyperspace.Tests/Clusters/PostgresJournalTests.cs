@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence;
+using Hyperspace.Actors.Cluster.Election;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Postgres;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.State;
-using Hyperspace.Actors.Takeover;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -35,7 +38,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         }
 
         Assert.Equal([ids[2], ids[1]], SessionList.Newest(peer.Engine.Options, 2));
-        Assert.Null(Journals.WhyNotWritable(peer.Engine.Options, Journals.Payments));
+        Assert.Null(JournalAccess.WhyNotWritable(peer.Engine.Options, Journals.Payments));
     }
 
     [ThoroughFact]
@@ -54,7 +57,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         await write.ExecuteNonQueryAsync();
         await BeginAsync(peer.Engine, new SessionId("quick"));
 
-        using var journal = Journals.Read(peer.Engine.Options, Journals.Default);
+        using var journal = JournalAccess.Read(peer.Engine.Options, Journals.Default);
         var reading = Task.Run(() => journal.Read(0, 10));
         await using var waiting = slow.Command("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted");
         await Eventually.TrueAsync(async () => reading.IsCompleted || (long)(await waiting.ExecuteScalarAsync())! > 0);

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Engine;
 
@@ -73,5 +74,5 @@ public sealed class ProcessCallsTests : IAsyncLifetime
     private Task<RpcException> FailureAsync() =>
         Assert.ThrowsAsync<RpcException>(() => Cluster.Outbound.AskAsync(Cluster.Gateway, new Request(), default).WaitAsync(EngineFixture.Timeout));
 
-    private sealed record Request : IClusterMessage;
+    private sealed record Request : IInternalMessage;
 }

@@ -1,4 +1,5 @@
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Clusters;

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Cluster.Election;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Takeover;
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 

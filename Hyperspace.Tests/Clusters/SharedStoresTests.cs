@@ -1,19 +1,21 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Hyperspace.Actors;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Postgres;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Records.Wire;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts.Matrix;
-using Hyperspace.Host;
-using Hyperspace.Host.Backups;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.Reputation;
 
 namespace Hyperspace.Tests.Clusters;

@@ -1,6 +1,7 @@
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Postgres;
-using Hyperspace.Actors.Engine.SharedTables;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Tests.Clusters;

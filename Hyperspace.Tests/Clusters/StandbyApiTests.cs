@@ -2,9 +2,9 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
-using Hyperspace.Host;
-using Hyperspace.Host.Backups;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
 

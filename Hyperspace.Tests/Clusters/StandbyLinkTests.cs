@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Mcp.Standby.Wire;
 using Microsoft.Extensions.Time.Testing;

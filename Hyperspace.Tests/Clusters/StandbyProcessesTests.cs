@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Takeover;
-using Hyperspace.Host;
-using Hyperspace.Host.Backups;
+using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;

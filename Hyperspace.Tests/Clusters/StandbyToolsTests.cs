@@ -2,9 +2,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Akka.Event;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Tools.Mcp.Standby;
+using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Interop;
 

@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
-using Hyperspace.Host.CommandLine;
-using Hyperspace.Host.JsonRpc;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Tests.CommandLine;

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Chain;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.CommandLine;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.CommandLine;
 

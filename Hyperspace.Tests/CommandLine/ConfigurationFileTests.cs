@@ -1,6 +1,7 @@
 using System.CommandLine;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Options;
 
 namespace Hyperspace.Tests.CommandLine;
 

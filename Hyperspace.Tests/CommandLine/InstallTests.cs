@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Options;
 
 namespace Hyperspace.Tests.CommandLine;
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Cli.Commands;
+using Hyperspace.Host.Cli.Options;
 
 namespace Hyperspace.Tests.CommandLine;
 

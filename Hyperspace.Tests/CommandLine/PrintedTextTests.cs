@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Commands;
+using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Tests.CommandLine;
 

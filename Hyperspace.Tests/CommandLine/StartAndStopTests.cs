@@ -2,11 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
-using Hyperspace.Host.JsonRpc;
+using Hyperspace.Host.Cli.Background;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.CommandLine;
 
@@ -128,7 +127,7 @@ public sealed class StartAndStopTests : IDisposable
         if (!OperatingSystem.IsWindows())
         {
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(Data));
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(Data, BackgroundPeer.LogFileName)));
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(Data, BackgroundFiles.LogFileName)));
         }
     }
 

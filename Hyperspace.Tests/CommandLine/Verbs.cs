@@ -1,6 +1,7 @@
 using System.CommandLine;
-using Hyperspace.Host.CommandLine;
-using Hyperspace.Host.Net;
+using Hyperspace.Host.Cli;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Net;
 
 namespace Hyperspace.Tests.CommandLine;
 

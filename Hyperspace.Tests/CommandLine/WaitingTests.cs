@@ -1,4 +1,4 @@
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Common;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.CommandLine;

@@ -3,9 +3,8 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Transport;
-using Hyperspace.Host.Activity;
-using Hyperspace.Host.Dashboard;
-using Hyperspace.Host.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.Methods;
 using Hyperspace.Libp2p;
 using ConnectedPeer = Hyperspace.Contracts.Transport.ConnectedPeer;
 

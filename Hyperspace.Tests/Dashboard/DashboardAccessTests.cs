@@ -1,4 +1,4 @@
-using Hyperspace.Host.Dashboard;
+using Hyperspace.Host.Api.Methods;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Dashboard;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Client.Api;
-using Hyperspace.Host.Health.Diagnosis;
+using Hyperspace.Host.Api.Health;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 

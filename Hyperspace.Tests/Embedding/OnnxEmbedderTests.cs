@@ -1,6 +1,7 @@
-using Hyperspace.Actors.Embedding;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Models;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Matrix;

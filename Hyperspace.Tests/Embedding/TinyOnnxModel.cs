@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Tests.Embedding;
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors;
+using Hyperspace.Actors.Configuration;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;

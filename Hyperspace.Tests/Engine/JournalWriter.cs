@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Tests.Engine;
 

@@ -1,6 +1,6 @@
 using System.Reflection;
 using Hyperspace.Actors;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Tests.Engine;
 

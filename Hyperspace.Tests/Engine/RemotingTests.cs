@@ -5,8 +5,9 @@ using Akka.Actor.Setup;
 using Akka.Cluster;
 using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Engine;
 

@@ -5,8 +5,9 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Serialization;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -132,7 +133,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     private static object Sample(Type type, int seed)
     {
         var inner = Nullable.GetUnderlyingType(type) ?? type;
-        if (inner == typeof(object) || inner == typeof(IClusterMessage))
+        if (inner == typeof(object) || inner == typeof(IInternalMessage))
             return new MoneyEarned(Amount.MicroUsdc((ulong)seed));
         if (inner == typeof(string))
             return $"text {seed} ö";

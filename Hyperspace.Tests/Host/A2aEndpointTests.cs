@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Host.A2a;
+using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Tests.Host;
 

@@ -4,7 +4,7 @@ using System.Net.Http.Json;
 using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.AgentProtocol;
+using Hyperspace.Host.Endpoints.AgentProtocol;
 
 namespace Hyperspace.Tests.Host;
 

@@ -3,11 +3,11 @@ using System.Net.WebSockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
-using Hyperspace.Host.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Cli.Commands;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.GossipSub;
-using Hyperspace.Tests.Libp2p;
 using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Host;

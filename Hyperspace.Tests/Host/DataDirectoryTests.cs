@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Host;
 

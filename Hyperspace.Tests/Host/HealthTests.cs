@@ -4,10 +4,11 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
-using Hyperspace.Host;
-using Hyperspace.Host.Health;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Process;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 

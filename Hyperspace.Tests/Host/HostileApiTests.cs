@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc;
 
 namespace Hyperspace.Tests.Host;
 

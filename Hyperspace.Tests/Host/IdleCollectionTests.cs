@@ -1,4 +1,4 @@
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Host;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.JsonRpc;
-using Hyperspace.Host.JsonRpc.Contract;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Tests.Host;
 

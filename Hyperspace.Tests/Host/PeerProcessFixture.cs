@@ -1,8 +1,8 @@
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Host;
@@ -28,7 +28,7 @@ public sealed class PeerProcessFixture : IAsyncLifetime
 
     public Multiaddr Address => Multiaddr.Parse(_peer.Listen[0]);
 
-    internal IReadOnlyCollection<Hyperspace.Host.JsonRpc.ApiMethod> Methods => _peer.Methods;
+    internal IReadOnlyCollection<Hyperspace.Host.Api.JsonRpc.ApiMethod> Methods => _peer.Methods;
 
     public async Task InitializeAsync()
     {

@@ -1,8 +1,8 @@
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Tests.Libp2p.Relay;
 

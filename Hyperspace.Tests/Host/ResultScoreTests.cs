@@ -1,4 +1,4 @@
-using Hyperspace.Host.Methods;
+using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Tests.Host;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Host.Methods;
+using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Tests.Host;
 

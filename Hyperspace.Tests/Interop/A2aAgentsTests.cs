@@ -1,7 +1,7 @@
 using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Interop;

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Host;
-using Hyperspace.Tests.Loop;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Interop;
 

@@ -26,7 +26,7 @@ public sealed class DashboardTests
             var said = await build.StandardOutput.ReadToEndAsync();
             await build.WaitForExitAsync();
             Assert.True(build.ExitCode == 0, said);
-            Assert.Equal(FilesIn(Path.Combine(NpmFolder.PathOf(source), "../Hyperspace.Host/Dashboard/files")), FilesIn(built.FullName));
+            Assert.Equal(FilesIn(Path.Combine(NpmFolder.PathOf(source), "../Hyperspace.Host/Endpoints/Dashboard/files")), FilesIn(built.FullName));
         }
         finally
         {

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Tasks;

@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Mcp;
+using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Memory;
 using Hyperspace.Tests.Tasks;
 

@@ -2,13 +2,14 @@ using System.Text;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.Engine;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Fetch;
@@ -9,7 +10,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Micropayments.Channels;

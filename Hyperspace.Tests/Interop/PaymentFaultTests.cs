@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Interop;

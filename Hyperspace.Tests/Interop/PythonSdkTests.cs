@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Interop;
 

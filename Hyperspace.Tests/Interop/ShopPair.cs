@@ -2,8 +2,8 @@ using System.Numerics;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Interop;

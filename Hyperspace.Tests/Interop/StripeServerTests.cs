@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.State;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Interop;
 

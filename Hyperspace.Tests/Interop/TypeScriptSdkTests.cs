@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Interop;

@@ -3,7 +3,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
-using Hyperspace.Host.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.JsonRpc;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Reflectors;
+using Hyperspace.Actors.Models;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Tests.Learning.Trajectories;
 using Microsoft.Extensions.Time.Testing;

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;

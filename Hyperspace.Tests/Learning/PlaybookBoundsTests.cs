@@ -1,8 +1,8 @@
 using System.Globalization;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Learning.Trajectories;

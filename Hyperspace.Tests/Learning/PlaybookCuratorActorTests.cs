@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.TestKit;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;

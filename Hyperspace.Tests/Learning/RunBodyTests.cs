@@ -116,7 +116,7 @@ public class RunBodyTests
             var store = new ExperienceStore(
                 folder,
                 self.LocalPeer.ToString(),
-                new Hyperspace.Actors.Engine.ExperienceLimits(),
+                new Hyperspace.Actors.Configuration.ExperienceLimits(),
                 Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance
             )
         )

@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Loop;
 
@@ -52,7 +52,7 @@ public sealed class AwayPeerTests : IAsyncLifetime
     /// <summary>A peer's word on the payee, and the settlements that it heard.</summary>
     private async Task<(double Reputation, JsonArray Settlements)> KnownAsync(PeerProcess peer)
     {
-        using var api = Hyperspace.Host.CommandLine.ApiClient.ForDataDirectory(Path.GetDirectoryName(peer.TokenFile)!);
+        using var api = Hyperspace.Host.Api.ApiClient.ForDataDirectory(Path.GetDirectoryName(peer.TokenFile)!);
         var reputation = await api.CallAsync("reputation.get", new JsonObject { ["peerId"] = _pair.Payee.PeerId });
         var settlements = await api.CallAsync("ledger.settlements");
         return (reputation!["reputation"]!.GetValue<double>(), settlements!["heard"]!.AsArray());

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Loop;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Common;
 using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Loop;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Hyperspace.Host.Demo;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Loop;
 

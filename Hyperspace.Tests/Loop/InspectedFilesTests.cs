@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Tests.Loop;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Matrix.Model;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Loop;

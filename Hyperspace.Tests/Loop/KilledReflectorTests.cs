@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Learning;
 
 namespace Hyperspace.Tests.Loop;

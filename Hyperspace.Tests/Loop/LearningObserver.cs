@@ -3,7 +3,7 @@ using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Loop;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Common;
 using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Loop;

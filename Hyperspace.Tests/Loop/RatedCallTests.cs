@@ -3,7 +3,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Tests.Reputation;
 using SimpleBase;

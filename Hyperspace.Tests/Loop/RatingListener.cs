@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Loop;
 

@@ -125,7 +125,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
         return json;
     }
 
-    private static async Task<JsonNode> CallAsync(Hyperspace.Host.ChildPeer peer, string method, string parameters) =>
+    private static async Task<JsonNode> CallAsync(Hyperspace.Host.Cli.Demo.ChildPeer peer, string method, string parameters) =>
         (await peer.Api.CallAsync(method, Json(parameters)))!;
 
     private Task<JsonNode> CallAsync(string method, string parameters) => CallAsync(method, Json(parameters));
@@ -139,7 +139,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
         return found;
     }
 
-    private Task OfferAsync(Hyperspace.Host.ChildPeer peer, string name, string description, string capability, string properties) =>
+    private Task OfferAsync(Hyperspace.Host.Cli.Demo.ChildPeer peer, string name, string description, string capability, string properties) =>
         peer.Api.CallAsync(
             "tool.register",
             new JsonObject

@@ -1,4 +1,4 @@
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.CommandLine;
 
 namespace Hyperspace.Tests.Loop;

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Embedding;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Embedding;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Embedding;

@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Embedding;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;

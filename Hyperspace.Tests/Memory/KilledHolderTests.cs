@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Memory;
 

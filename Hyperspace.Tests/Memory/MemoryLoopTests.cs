@@ -30,7 +30,7 @@ public class MemoryLoopTests
     [ThoroughFact]
     public async Task What_one_peer_shares_all_find_and_what_it_keeps_private_only_itself()
     {
-        await using var network = await MemoryNetwork.StartAsync(4, i => i == 3 ? Actors.Engine.PeerProfile.Light : Actors.Engine.PeerProfile.Full);
+        await using var network = await MemoryNetwork.StartAsync(4, i => i == 3 ? Actors.Configuration.PeerProfile.Light : Actors.Configuration.PeerProfile.Full);
         var (author, other, light) = (network.Members[0], network.Members[1], network.Members[3]);
         var shared = (await author.CallAsync("memory.store", new { content = "The harbour freezes in January.", shared = true }))!;
         var hidden = (await author.CallAsync("memory.store", new { content = "The harbour master drinks." }))!;

@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Embedding;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Transport;

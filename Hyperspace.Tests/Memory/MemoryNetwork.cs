@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Placement;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Memory;

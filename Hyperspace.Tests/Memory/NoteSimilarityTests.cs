@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Embedding;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Tests.Embedding;
 using Microsoft.Extensions.Time.Testing;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Tools.Runners;

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Tasks;

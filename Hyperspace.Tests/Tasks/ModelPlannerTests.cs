@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.Learning;
 
 namespace Hyperspace.Tests.Tasks;

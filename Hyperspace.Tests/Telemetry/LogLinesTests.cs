@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Transport;
-using Hyperspace.Host.Logs;
+using Hyperspace.Host.Common.Logging;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Microsoft.Extensions.Logging;
@@ -80,12 +80,19 @@ public class LogLinesTests
                 part,
                 (string[])
                     [
+                        "Hyperspace.Actors.Cluster",
+                        "Hyperspace.Actors.Common",
+                        "Hyperspace.Actors.Configuration",
                         "Hyperspace.Actors.Engine",
+                        "Hyperspace.Actors.EngineExtensions",
                         "Hyperspace.Actors.Identity",
                         "Hyperspace.Actors.MemberExtensions",
+                        "Hyperspace.Actors.Models",
                         "Hyperspace.Actors.PeerExtensions",
                         "Hyperspace.Actors.PeerFormats",
-                        "Hyperspace.Actors.Takeover",
+                        "Hyperspace.Actors.Persistence",
+                        "Hyperspace.Actors.SharedKeys",
+                        "Hyperspace.Actors.Telemetry",
                     ]
             )
         );

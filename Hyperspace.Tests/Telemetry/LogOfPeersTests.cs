@@ -1,7 +1,7 @@
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Host;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Telemetry;

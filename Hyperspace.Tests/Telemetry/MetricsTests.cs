@@ -4,7 +4,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Telemetry;
 using Hyperspace.Libp2p;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Tools.Invocation;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Hyperspace.Host.Telemetry;
+using Hyperspace.Host.Common.Telemetry;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Rpc;

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;

@@ -1,9 +1,10 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;

@@ -1,7 +1,7 @@
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix;
-using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;

@@ -1,6 +1,8 @@
 using FsCheck.Xunit;
-using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;

@@ -5,8 +5,8 @@ using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Sales;
@@ -15,7 +15,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Host.Methods;
+using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Tests.Tools;
 

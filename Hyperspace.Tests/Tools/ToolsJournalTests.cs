@@ -1,6 +1,7 @@
 using System.Text.Json;
-using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Transcripts;
+using Hyperspace.Host.Cli.Transcripts;
 
 namespace Hyperspace.Tests.Transcripts;
 

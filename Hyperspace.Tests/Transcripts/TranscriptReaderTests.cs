@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Host.Transcripts;
+using Hyperspace.Host.Cli.Transcripts;
 
 namespace Hyperspace.Tests.Transcripts;
 

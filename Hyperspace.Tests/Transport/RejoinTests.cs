@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Transport;
-using Hyperspace.Host;
-using Hyperspace.Host.CommandLine;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Tests.Libp2p.Switch;
 

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 

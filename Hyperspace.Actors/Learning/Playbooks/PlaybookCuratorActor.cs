@@ -8,6 +8,7 @@ using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;

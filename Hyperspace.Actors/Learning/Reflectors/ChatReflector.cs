@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Models;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Learning.Reflectors;

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Models;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 

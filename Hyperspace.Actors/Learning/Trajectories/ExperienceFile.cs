@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.SharedTables;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Trajectories;

@@ -1,8 +1,10 @@
 using System.Threading.Channels;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.SharedTables;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts.State;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;

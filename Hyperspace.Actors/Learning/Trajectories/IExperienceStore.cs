@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts.State;
@@ -47,7 +48,7 @@ internal sealed record RunIds(IdSet Named, IdSet Held);
 
 /// <summary>
 /// The runs of every task type that a peer keeps, as the envelopes that their authors signed: a set, so that order and repetition make no difference.
-/// Bounded by <see cref="Engine.ExperienceLimits"/>: the author or task type with most runs loses runs first. Safe from any thread.
+/// Bounded by <see cref="Configuration.ExperienceLimits"/>: the author or task type with most runs loses runs first. Safe from any thread.
 /// </summary>
 internal interface IExperienceStore : IAsyncDisposable
 {

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Embedding;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix.Embedding;

@@ -1,7 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Embedding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Models;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix.Embedding;

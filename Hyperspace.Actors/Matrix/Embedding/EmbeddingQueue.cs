@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Embedding;
+using Hyperspace.Actors.Models.Embedding;
 
 namespace Hyperspace.Actors.Matrix.Embedding;
 

@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Matrix.Model;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Matrix;
 using Microsoft.Data.Sqlite;
 

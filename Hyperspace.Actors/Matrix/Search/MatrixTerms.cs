@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 using System.Text;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Matrix.Search;
 

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Memory.Records;
@@ -19,7 +20,7 @@ internal interface INoteStore
 {
     /// <summary>Writes, in the order of the calls; completed once it is on the disk, and in the peer's database if it has one.</summary>
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">It is not written, as on a full disk.</exception>
-    /// <exception cref="Engine.DatabaseException">It is written here, and not yet in this peer's database.</exception>
+    /// <exception cref="Configuration.DatabaseException">It is written here, and not yet in this peer's database.</exception>
     Task WriteAsync(MemoryChange change);
 
     /// <summary>All records of a vnode, or this peer's own.</summary>

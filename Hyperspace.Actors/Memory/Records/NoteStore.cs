@@ -1,8 +1,9 @@
 using System.Threading.Channels;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.SharedTables;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Records.Wire;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Memory.Records;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Embedding;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Models;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Memory.Search;

@@ -1,6 +1,6 @@
 using System.Numerics.Tensors;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Embedding;
+using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Memory.Search;

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Memory;

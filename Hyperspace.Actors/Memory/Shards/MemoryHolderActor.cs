@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using Google.Protobuf;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Bridge.Journal;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Bridge;

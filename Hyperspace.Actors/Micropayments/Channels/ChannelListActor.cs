@@ -1,7 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;

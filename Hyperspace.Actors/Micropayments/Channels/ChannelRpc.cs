@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;

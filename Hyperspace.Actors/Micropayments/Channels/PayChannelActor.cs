@@ -1,8 +1,9 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Persistence;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 

@@ -1,7 +1,10 @@
 using System.Net;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 

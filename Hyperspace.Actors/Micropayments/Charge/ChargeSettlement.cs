@@ -1,6 +1,5 @@
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Contracts.Chain;
 
 namespace Hyperspace.Actors.Micropayments.Charge;

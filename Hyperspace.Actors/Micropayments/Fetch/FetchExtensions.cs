@@ -2,8 +2,12 @@ using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 

@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;

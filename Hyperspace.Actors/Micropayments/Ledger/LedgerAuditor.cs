@@ -1,5 +1,8 @@
 using System.Globalization;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
@@ -51,7 +54,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
         {
             using var ledger = LedgerFile.OpenToRead(Path.Combine(options.DataDirectory, LedgerFile.FileName));
             using var again = LedgerFile.Open(path, out _);
-            using var journal = Journals.Read(options, Journals.Payments);
+            using var journal = JournalAccess.Read(options, Journals.Payments);
 
             // All reads of this transaction see one moment, while the ledger goes on.
             using var moment = ledger.Connection.BeginTransaction(deferred: true);

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 

@@ -2,9 +2,8 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.SharedTables;
-using Hyperspace.Actors.Engine.Sqlite;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;

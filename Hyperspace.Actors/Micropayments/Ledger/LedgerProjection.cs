@@ -2,11 +2,11 @@ using System.Data.Common;
 using System.Globalization;
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Bridge;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 

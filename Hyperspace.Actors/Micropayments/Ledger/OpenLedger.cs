@@ -1,6 +1,9 @@
 using System.Data.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.SharedTables;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
@@ -39,7 +42,7 @@ internal sealed class OpenLedger : IDisposable
     public static OpenLedger Open(PeerOptions options, string self, out string? replaced)
     {
         var path = Path.Combine(options.DataDirectory, LedgerFile.FileName);
-        var journal = Journals.Read(options, Journals.Payments);
+        var journal = JournalAccess.Read(options, Journals.Payments);
         try
         {
             var ledger = new OpenLedger(journal, LedgerFile.Open(path, out replaced), self);

@@ -4,7 +4,8 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 
 namespace Hyperspace.Actors.Tools.A2a;

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.A2a;

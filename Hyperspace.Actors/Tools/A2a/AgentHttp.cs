@@ -1,5 +1,5 @@
 using System.Net;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Tools.A2a;
 

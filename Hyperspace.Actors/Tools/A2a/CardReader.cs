@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 

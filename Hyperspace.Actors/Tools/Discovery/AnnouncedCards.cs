@@ -1,6 +1,9 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;

@@ -1,5 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;

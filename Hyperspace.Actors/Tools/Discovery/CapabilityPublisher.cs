@@ -1,5 +1,8 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p.Multiformats;
 

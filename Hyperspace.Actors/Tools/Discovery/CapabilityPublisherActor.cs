@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;

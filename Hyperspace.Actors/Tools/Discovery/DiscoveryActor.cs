@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;

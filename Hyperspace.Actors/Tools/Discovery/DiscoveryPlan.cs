@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;

@@ -1,7 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Invocation.Wire;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;

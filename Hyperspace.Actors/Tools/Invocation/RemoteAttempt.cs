@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;

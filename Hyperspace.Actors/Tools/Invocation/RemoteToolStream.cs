@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;

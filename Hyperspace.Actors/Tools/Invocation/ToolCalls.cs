@@ -1,11 +1,16 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;

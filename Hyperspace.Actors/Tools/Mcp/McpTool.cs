@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts.Tools;
 

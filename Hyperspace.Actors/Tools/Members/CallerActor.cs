@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
 
 namespace Hyperspace.Actors.Tools.Members;
 

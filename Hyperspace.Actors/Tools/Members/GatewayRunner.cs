@@ -1,6 +1,8 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Engine.Clustering;
-using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
@@ -91,13 +93,13 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     private Tool ToolOf(ToolDefinition definition, string configuration) => new(definition.Name, definition.Price, new ToolProvider(type, configuration));
 
     /// <summary>A tool without its description and schema, which the gateway has.</summary>
-    internal sealed record Tool(string Name, Contracts.Money.Amount Price, ToolProvider Provider) : IClusterMessage;
+    internal sealed record Tool(string Name, Contracts.Money.Amount Price, ToolProvider Provider) : IInternalMessage;
 
     /// <summary>Answered with a <see cref="Refusal"/> when the tool can't run now.</summary>
-    internal sealed record Prepare(Tool Tool) : IClusterMessage;
+    internal sealed record Prepare(Tool Tool) : IInternalMessage;
 
     /// <summary>Answered with <see cref="Ran"/>.</summary>
-    internal sealed record Run(Tool Tool, string Parameters, string Caller, string RequestId) : IClusterMessage;
+    internal sealed record Run(Tool Tool, string Parameters, string Caller, string RequestId) : IInternalMessage;
 
-    internal sealed record Ran(ToolOutcome Outcome) : IClusterMessage;
+    internal sealed record Ran(ToolOutcome Outcome) : IInternalMessage;
 }

@@ -1,10 +1,13 @@
 using System.Runtime.CompilerServices;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -17,7 +20,7 @@ namespace Hyperspace.Actors.Tools.Members;
 /// <param name="Payload">Its request.</param>
 /// <param name="Deadline">When it stops waiting, by the gateway's clock.</param>
 /// <param name="RegistryVersion">The <see cref="ToolCatalog.Version"/> of the gateway.</param>
-internal sealed record ServeInvocation(string Caller, byte[] Payload, DateTimeOffset Deadline, long RegistryVersion) : IClusterMessage;
+internal sealed record ServeInvocation(string Caller, byte[] Payload, DateTimeOffset Deadline, long RegistryVersion) : IInternalMessage;
 
 /// <summary>A frame of <c>tool.invoke</c>.</summary>
 internal sealed record InvocationFrame(byte[] Payload) : ILargePart

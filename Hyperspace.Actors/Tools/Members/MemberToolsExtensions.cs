@@ -2,13 +2,18 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Clustering;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Schemas;
 using Microsoft.Extensions.Logging;
@@ -46,7 +51,7 @@ internal static class MemberToolsExtensions
                     system.CloseAtEnd(http.Dispose);
 
                     // An address of this machine means the gateway's, where the tool was registered.
-                    var isBesideGateway = cluster.GatewayAddress!.Host == Cluster.Get(system).SelfAddress.Host;
+                    var isBesideGateway = cluster.GatewayAddress!.Host == Akka.Cluster.Cluster.Get(system).SelfAddress.Host;
                     var runners = new ToolRunners([
                         new GatewayRunner(cluster, http.Type, http, configuration => isBesideGateway || !HttpRunner.IsOnThisMachine(configuration)),
                         new GatewayRunner(cluster, AgentRunner.TypeName, new AgentRunner(registry)),

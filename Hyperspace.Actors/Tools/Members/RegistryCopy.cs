@@ -1,5 +1,7 @@
 using Akka.Actor;
-using Hyperspace.Actors.Engine.Clustering;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Tools.Registry;
 
 namespace Hyperspace.Actors.Tools.Members;
 
@@ -59,7 +61,7 @@ internal sealed class RegistryCopy
     }
 
     /// <summary>The tools, as a snapshot of the registry's journal has them.</summary>
-    internal sealed record Content(long Version, string Manifest, byte[] Snapshot) : IClusterMessage;
+    internal sealed record Content(long Version, string Manifest, byte[] Snapshot) : IInternalMessage;
 
     private sealed record Known(long Version)
     {

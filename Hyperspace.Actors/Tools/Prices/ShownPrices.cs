@@ -1,7 +1,6 @@
 using Akka.Event;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.SharedTables;
-using Hyperspace.Actors.Engine.Sqlite;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Microsoft.Data.Sqlite;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Runners;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Runners;

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Microsoft.Data.Sqlite;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners;

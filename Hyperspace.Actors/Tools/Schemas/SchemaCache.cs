@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Schemas;

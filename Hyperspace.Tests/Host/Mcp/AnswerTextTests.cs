@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Host.Mcp;
+using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Tests.Host.Mcp;
 

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
-using Hyperspace.Host.Mcp;
+using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Tests.Host.Mcp;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Host.Mcp;
+using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Tests.Host.Mcp;
 

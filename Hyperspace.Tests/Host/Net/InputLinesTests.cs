@@ -1,7 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
-using Hyperspace.Host.Net;
+using Hyperspace.Host.Cli.Net;
 
 namespace Hyperspace.Tests.Host.Net;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Host.Net;
+using Hyperspace.Host.Cli.Net;
 
 namespace Hyperspace.Tests.Host.Net;
 

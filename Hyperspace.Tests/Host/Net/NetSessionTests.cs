@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Host.Net;
+using Hyperspace.Host.Cli.Net;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Interop;
 

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Micropayments.Charge;
 using Payer = Hyperspace.Tests.Micropayments.Charge.Payer;
 
 namespace Hyperspace.Tests.Host.Pay;

@@ -5,7 +5,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
-using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;

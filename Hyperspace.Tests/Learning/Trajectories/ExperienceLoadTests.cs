@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Trajectories;
 using Microsoft.Extensions.Logging.Abstractions;
 

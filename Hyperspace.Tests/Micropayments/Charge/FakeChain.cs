@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Numerics;
 using Akka.Actor;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Chain;
 
 namespace Hyperspace.Tests.Micropayments.Charge;

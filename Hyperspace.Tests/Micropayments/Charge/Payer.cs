@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Mpp;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Numerics;
 using Akka.Actor;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Fetch;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Contracts;

@@ -1,6 +1,8 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;

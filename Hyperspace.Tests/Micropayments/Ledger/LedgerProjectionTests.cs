@@ -1,8 +1,9 @@
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Tests.Micropayments.Channels;
 

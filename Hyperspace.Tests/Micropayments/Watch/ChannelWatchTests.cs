@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;

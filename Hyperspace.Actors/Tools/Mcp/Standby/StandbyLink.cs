@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.Standby.Wire;
 
 namespace Hyperspace.Actors.Tools.Mcp.Standby;

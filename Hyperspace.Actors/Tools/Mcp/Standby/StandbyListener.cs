@@ -4,8 +4,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Event;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Engine.Forwarding;
+using Hyperspace.Actors.Cluster.Forwarding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 

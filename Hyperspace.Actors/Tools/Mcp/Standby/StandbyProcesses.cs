@@ -1,4 +1,5 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 

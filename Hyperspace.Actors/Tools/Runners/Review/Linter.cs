@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;

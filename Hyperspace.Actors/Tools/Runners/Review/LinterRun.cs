@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;
 

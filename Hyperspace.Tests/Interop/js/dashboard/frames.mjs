@@ -7,7 +7,7 @@ import { WebSocketServer } from 'ws'
 import { launch } from './browser.mjs'
 
 const [link, token, seconds, peers, events] = process.argv.slice(2)
-const files = new URL('../../../../Hyperspace.Host/Dashboard/files/', import.meta.url)
+const files = new URL('../../../../Hyperspace.Host/Endpoints/Dashboard/files/', import.meta.url)
 const types = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml' }
 const interval = 250
 

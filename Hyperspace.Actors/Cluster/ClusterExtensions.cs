@@ -1,0 +1,161 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Cluster.Hosting;
+using Akka.Cluster.Sharding;
+using Akka.Cluster.Tools.Singleton;
+using Akka.DistributedData;
+using Akka.Event;
+using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+
+namespace Hyperspace.Actors.Cluster;
+
+/// <summary>Makes a process the gateway of a cluster, or a member of one (ADR-0060).</summary>
+internal static class ClusterExtensions
+{
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// Listens for the other processes by mutual TLS. The gateway founds the cluster, and the host's start returns when it is up. A member joins by
+    /// <see cref="JoinGatewayAsync"/>.
+    /// </summary>
+    public static AkkaConfigurationBuilder WithCluster(this AkkaConfigurationBuilder builder, ClusterEndpoint endpoint, PeerOptions options)
+    {
+        Directory.CreateDirectory(options.DataDirectory);
+        var cluster = new PeerCluster(options.Gateway is { } address ? Address.Parse(address) : null, TimeProvider.System);
+        builder
+            .AddSetup(cluster)
+            .AddHocon(Settings, HoconAddMode.Prepend)
+            .AddHocon(ClusterSharding.DefaultConfig(), HoconAddMode.Append)
+            .AddHocon(ClusterSingleton.DefaultConfig(), HoconAddMode.Append)
+            .AddHocon(DistributedData.DefaultConfig(), HoconAddMode.Append)
+            .AddSetup(new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, TimeProvider.System)))
+            .WithClustering(new ClusterOptions { LogInfo = false })
+            .WithActors((system, registry) => Start(system, registry, cluster));
+        return cluster.IsGateway ? builder.AddStartup((system, _) => UpAsync(system)) : builder;
+    }
+
+    /// <summary>At a member that has started: registers the gateway's actors under <paramref name="keys"/>, and then joins. Shards come at once.</summary>
+    /// <exception cref="OperationCanceledException">Its actor system has ended meanwhile.</exception>
+    public static async Task JoinGatewayAsync(this ActorSystem system, IActorRegistry registry, params Type[] keys)
+    {
+        // What an actor system was waiting for when it ended does not end with it.
+        var joining = JoinAsync(system, registry, keys);
+        if (await Task.WhenAny(joining, system.WhenTerminated).ConfigureAwait(false) != joining)
+        {
+            throw new OperationCanceledException("The cluster ended before this process was in it.");
+        }
+
+        await joining.ConfigureAwait(false);
+    }
+
+    private static async Task JoinAsync(ActorSystem system, IActorRegistry registry, Type[] keys)
+    {
+        await Task.Run(KnownTypesHyperionSerializer.Prepare).ConfigureAwait(false);
+        var cluster = PeerCluster.Of(system)!;
+        var path = new RootActorPath(cluster.GatewayAddress) / "user" / GatewayActor.Name;
+        cluster.Gateway = await system.ActorSelection(path).ResolveOne(JoinTimeout).ConfigureAwait(false);
+        foreach (var key in keys)
+        {
+            var found = await cluster.Gateway.Ask<ActorIdentity>(new GatewayCommands.FindActor(key.Name), JoinTimeout).ConfigureAwait(false);
+            registry.TryRegister(key, found.Subject ?? throw new InvalidOperationException($"The gateway has no actor of the key {key.Name}."));
+        }
+
+        Akka.Cluster.Cluster.Get(system).Join(cluster.GatewayAddress);
+        await UpAsync(system).ConfigureAwait(false);
+    }
+
+    private static void Start(ActorSystem system, IActorRegistry registry, PeerCluster cluster)
+    {
+        var (akka, shutdown) = (Akka.Cluster.Cluster.Get(system), CoordinatedShutdown.Get(system));
+        var members = system.ActorOf(ActorProps.Of(() => new MembersActor(cluster)), MembersActor.Name);
+        cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
+        cluster.Outbound.Start(system);
+        if (!cluster.IsGateway)
+        {
+            cluster.Reporter = system.ActorOf(ActorProps.Of(() => new ReporterActor(cluster)), "reporter");
+
+            // Before its shards are handed over.
+            shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "end-calls", async () =>
+            {
+                await cluster.Inbound.StopAsync(isWaitedFor: !akka.IsTerminated && akka.SelfMember.Status != MemberStatus.Down).ConfigureAwait(false);
+                return Akka.Done.Instance;
+            });
+            return;
+        }
+
+        cluster.Gateway = system.ActorOf(ActorProps.Of(() => new GatewayActor(cluster, registry)), GatewayActor.Name);
+        akka.Join(akka.SelfAddress);
+
+        // Nobody is left to take shards, so it does not leave in Akka's order, which would take a second of the time in which nobody serves.
+        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeClusterShutdown, "end-cluster", async () =>
+        {
+            var removed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            akka.RegisterOnMemberRemoved(() => removed.TrySetResult());
+            await Task.WhenAll(members.Ask(new MembersActor.End(), EndTimeout), removed.Task.WaitAsync(EndTimeout)).ConfigureAwait(false);
+            return Akka.Done.Instance;
+        });
+    }
+
+    private static Task UpAsync(ActorSystem system)
+    {
+        var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Akka.Cluster.Cluster.Get(system).RegisterOnMemberUp(() => up.TrySetResult());
+        return up.Task.WaitAsync(JoinTimeout);
+    }
+
+    // The cluster is small, and founded while nobody serves: the waits that let a large one converge are cut short. Its coordinators are the gateway's and
+    // never move, so nothing of theirs has to be known to a majority.
+    private static string Settings =>
+        $$"""
+            akka {
+              remote {
+                log-remote-lifecycle-events = off
+                retry-gate-closed-for = 500ms
+                flush-wait-on-shutdown = 100ms
+                enabled-transports = ["akka.remote.hyperspace"]
+                hyperspace {
+                  transport-class = "{{typeof(ClusterTransport).FullName}}, {{typeof(ClusterTransport).Assembly.GetName().Name}}"
+                  applied-adapters = []
+                }
+              }
+              cluster {
+                downing-provider-class = ""
+                down-removal-margin = off
+                allow-weakly-up-members = off
+                failure-detector {
+                  implementation-class = "{{typeof(ConnectionFailureDetector).FullName}}, {{typeof(ConnectionFailureDetector).Assembly.GetName().Name}}"
+                  heartbeat-interval = 1s
+                  acceptable-heartbeat-pause = {{(int)ClusterLimits.Silence.TotalMilliseconds - 1000}}ms
+                }
+                unreachable-nodes-reaper-interval = 100ms
+                periodic-tasks-initial-delay = 10ms
+                gossip-interval = 250ms
+                leader-actions-interval = 25ms
+                retry-unsuccessful-join-after = 1s
+                distributed-data {
+                  durable.keys = []
+                  gossip-interval = 500ms
+                  notify-subscribers-interval = 50ms
+                }
+                sharding {
+                  state-store-mode = ddata
+                  remember-entities = off
+                  passivate-idle-entity-after = off
+                  retry-interval = 100ms
+                  rebalance-interval = 1s
+                  coordinator-failure-backoff = 500ms
+                  waiting-for-state-timeout = 500ms
+                  coordinator-state { write-majority-plus = 0, read-majority-plus = 0 }
+                  updating-state-timeout = 500ms
+                  distributed-data { durable.keys = [], majority-min-cap = 0 }
+                }
+              }
+            }
+            """;
+}

@@ -1,0 +1,231 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Npgsql;
+
+namespace Hyperspace.Actors.Cluster.Election;
+
+/// <summary>
+/// Copies of the small files that are in no journal and no store (conversations, webhooks, known peers) in the peer's database, for the process that takes
+/// over. For one caller at a time.
+/// </summary>
+/// <param name="database">Where, with the term of this process.</param>
+/// <param name="dataDirectory">Has the files.</param>
+public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
+{
+    // The last term in which this directory's process ran the peer: its files are newer than its copies.
+    private const string TermFile = "term";
+    private const string Folder = "threads";
+    private const int PartBytes = 256 * 1024;
+
+    // Older versions copied these, too. Such a copy is restored, and stays until the rows of its store are in the database.
+    private static readonly string[] Databases = ["learning.db", "matrix.db", "memory.db", "prices.db"];
+    private static readonly string[] Others = ["webhooks.json", "peers", "akka-clients.json", "memory-holders"];
+    private Dictionary<string, (long, DateTime)>? _saved;
+
+    /// <summary>Writes what has changed.</summary>
+    /// <exception cref="System.Data.Common.DbException">The database is away, or this process does not run the peer any more.</exception>
+    public async Task SaveAsync(CancellationToken cancellationToken)
+    {
+        var files = Others
+            .Concat(Threads())
+            .Select(name => (Name: name, File: new FileInfo(Path.Combine(dataDirectory, name))))
+            .Where(found => found.File.Exists)
+            .ToDictionary(found => found.Name, found => (found.File.Length, found.File.LastWriteTimeUtc), StringComparer.Ordinal);
+        List<string> changed = [.. files.Where(file => _saved?.GetValueOrDefault(file.Key) != file.Value).Select(file => file.Key)];
+        if (changed.Count == 0 && files.Count == _saved?.Count)
+        {
+            return;
+        }
+
+        await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.Text(database.Url), cancellationToken).ConfigureAwait(false);
+        foreach (var name in changed)
+        {
+            await WriteAsync(connection, name, cancellationToken).ConfigureAwait(false);
+        }
+
+        await using var gone = connection.Command(
+            """
+            WITH term AS (SELECT hyperspace.hold_term($2, false)), parts AS (DELETE FROM hyperspace.file_parts WHERE NOT name = ANY($1))
+            DELETE FROM hyperspace.files USING term WHERE NOT name = ANY($1)
+            """,
+            files.Keys.Concat(Databases).ToArray(),
+            database.Term
+        );
+        await gone.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        _saved = files;
+    }
+
+    /// <summary>
+    /// Writes all files and stores, unless the database has journals: then the peer was run on it, and what it has may be newer. Stores that were only
+    /// written, and never changed, are of a start that was broken off.
+    /// </summary>
+    /// <exception cref="System.Data.Common.DbException">The database is away, or this process does not run the peer any more.</exception>
+    /// <exception cref="DatabaseException">Another process has run the peer without this history.</exception>
+    public async Task SaveFirstAsync(CancellationToken cancellationToken)
+    {
+        await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.Text(database.Url), cancellationToken).ConfigureAwait(false);
+        await using var look = connection.Command(
+            $"""
+            SELECT EXISTS (SELECT FROM {PostgresSchema.EventsOf(Journals.Default)}) OR EXISTS (SELECT FROM {PostgresSchema.EventsOf(Journals.Payments)})
+            """
+        );
+        if (!(bool)(await look.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!)
+        {
+            await using var changed = connection.Command("SELECT EXISTS (SELECT FROM hyperspace.store_writers WHERE change > 1)");
+            if ((bool)(await changed.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!)
+            {
+                throw new DatabaseException(
+                    $"{dataDirectory} has a history of this peer, and another process has run it on {database.Url} without that. To go on with this history, "
+                        + "stop the other processes and make the database anew; to go on with the database's, move the files *.db of this directory away."
+                );
+            }
+
+            database.ImportStores?.Invoke(database, cancellationToken);
+            await SaveAsync(cancellationToken).ConfigureAwait(false);
+            MarkTerm();
+        }
+    }
+
+    /// <summary>
+    /// Before the peer starts: replaces the files by their copies, and deletes conversations that have none, unless this directory's process was the last that
+    /// ran the peer. Returns how many were replaced.
+    /// </summary>
+    /// <exception cref="DatabaseException">The database is away.</exception>
+    public async Task<int> RestoreAsync(CancellationToken cancellationToken)
+    {
+        var mark = Path.Combine(dataDirectory, TermFile);
+        var last = File.Exists(mark) && long.TryParse(await File.ReadAllTextAsync(mark, cancellationToken).ConfigureAwait(false), out var term) ? term : 0;
+        try
+        {
+            await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.Text(database.Url), cancellationToken).ConfigureAwait(false);
+            var (names, all) = (new List<string>(), new HashSet<string>(StringComparer.Ordinal));
+            await using (var command = connection.Command("SELECT name, term > $1 FROM hyperspace.files", last))
+            await using (var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false))
+            {
+                while (await row.ReadAsync(cancellationToken).ConfigureAwait(false))
+                {
+                    all.Add(row.GetString(0));
+                    if (row.GetBoolean(1))
+                    {
+                        names.Add(row.GetString(0));
+                    }
+                }
+            }
+
+            foreach (var name in names.Where(IsKnown))
+            {
+                await RestoreAsync(connection, name, cancellationToken).ConfigureAwait(false);
+            }
+
+            foreach (var deleted in last > 0 && last < database.Term - 1 ? Threads().Where(name => !all.Contains(name)) : [])
+            {
+                File.Delete(Path.Combine(dataDirectory, deleted));
+            }
+
+            // Of an older version that was killed while it copied.
+            Array.ForEach(Databases, name => SqliteFile.Delete(Path.Combine(dataDirectory, name + ".copy")));
+            MarkTerm();
+            return names.Count;
+        }
+        catch (NpgsqlException e)
+        {
+            throw PostgresConnection.Explain(database.Url, e);
+        }
+    }
+
+    private void MarkTerm() =>
+        PrivateFiles.Write(Path.Combine(dataDirectory, TermFile), System.Text.Encoding.ASCII.GetBytes(database.Term.ToString(CultureInfo.InvariantCulture)));
+
+    private string[] Threads() =>
+        new DirectoryInfo(Path.Combine(dataDirectory, Folder)) is { Exists: true } threads
+            ? [.. threads.EnumerateFiles().Select(file => $"{Folder}/{file.Name}").Where(IsKnown)]
+            : [];
+
+    private async Task WriteAsync(NpgsqlConnection connection, string name, CancellationToken cancellationToken)
+    {
+        // Its owner replaces it whole, or deletes it, also while it is read.
+        await using var file = new FileStream(Path.Combine(dataDirectory, name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
+        await RunAsync("SELECT hyperspace.hold_term($1, false)", database.Term).ConfigureAwait(false);
+        var known = new Dictionary<int, byte[]>();
+        await using (var command = connection.Command("SELECT place, hash FROM hyperspace.file_parts WHERE name = $1", name))
+        await using (var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false))
+        {
+            while (await row.ReadAsync(cancellationToken).ConfigureAwait(false))
+            {
+                known.Add(row.GetInt32(0), row.GetFieldValue<byte[]>(1));
+            }
+        }
+
+        var place = 0;
+        var buffer = new byte[PartBytes];
+        for (int read; (read = await file.ReadAtLeastAsync(buffer, PartBytes, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false)) > 0; place++)
+        {
+            var part = buffer[..read];
+            var hash = SHA256.HashData(part);
+            if (!known.TryGetValue(place, out var before) || !before.AsSpan().SequenceEqual(hash))
+            {
+                await RunAsync(
+                        """
+                        INSERT INTO hyperspace.file_parts (name, place, hash, content) VALUES ($1, $2, $3, $4)
+                        ON CONFLICT (name, place) DO UPDATE SET hash = EXCLUDED.hash, content = EXCLUDED.content
+                        """,
+                        name,
+                        place,
+                        hash,
+                        part
+                    )
+                    .ConfigureAwait(false);
+            }
+        }
+
+        await RunAsync("DELETE FROM hyperspace.file_parts WHERE name = $1 AND place >= $2", name, place).ConfigureAwait(false);
+        await RunAsync("INSERT INTO hyperspace.files (name, term) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET term = EXCLUDED.term", name, database.Term)
+            .ConfigureAwait(false);
+        await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+
+        async Task RunAsync(string sql, params object[] parameters)
+        {
+            await using var command = connection.Command(sql, parameters);
+            await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task RestoreAsync(NpgsqlConnection connection, string name, CancellationToken cancellationToken)
+    {
+        var path = Path.Combine(dataDirectory, name);
+        var copy = path + ".copy";
+        PrivateFiles.MakeDirectory(Path.GetDirectoryName(path)!);
+        PrivateFiles.Touch(copy);
+        await using (var file = new FileStream(copy, FileMode.Truncate))
+        await using (var command = connection.Command("SELECT content FROM hyperspace.file_parts WHERE name = $1 ORDER BY place", name))
+        await using (var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false))
+        {
+            while (await row.ReadAsync(cancellationToken).ConfigureAwait(false))
+            {
+                await file.WriteAsync(row.GetFieldValue<byte[]>(0), cancellationToken).ConfigureAwait(false);
+            }
+
+            file.Flush(flushToDisk: true);
+        }
+
+        SqliteFile.Delete(path);
+        File.Move(copy, path);
+    }
+
+    // Whatever the database says, only files that this peer would have copied are written.
+    private static bool IsKnown(string name) =>
+        Databases.Contains(name)
+        || Others.Contains(name)
+        || (
+            name == $"{Folder}/{Path.GetFileName(name)}"
+            && !name.Contains('\\')
+            && Path.GetExtension(name) is ".json" or ""
+            && Path.GetFileName(name) is not ("" or "." or "..")
+        );
+}

@@ -1,0 +1,227 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Microsoft.Data.Sqlite;
+using Npgsql;
+using NpgsqlTypes;
+
+namespace Hyperspace.Actors.Cluster.Election;
+
+/// <summary>Takes the history of a peer that had its journals in files over into its database, whole or not at all.</summary>
+internal static class JournalMove
+{
+    /// <summary>Added to the name of a file whose history is in the database.</summary>
+    public const string Moved = ".moved";
+
+    private static readonly (string Journal, string File)[] Files =
+    [
+        (Journals.Default, SqliteJournals.DefaultFile),
+        (Journals.Payments, SqliteJournals.PaymentsFile),
+    ];
+
+    /// <summary>Tells the database whether a data directory has a history that is still to come, so that no other process begins without it.</summary>
+    public static async Task AnnounceAsync(NpgsqlConnection connection, string dataDirectory, CancellationToken cancellationToken)
+    {
+        await using var command = connection.Command(
+            JournalAccess.HasJournalFiles(dataDirectory)
+                ? "INSERT INTO hyperspace.moves (host, directory) VALUES ($1, $2) ON CONFLICT DO NOTHING"
+                : "DELETE FROM hyperspace.moves WHERE host = $1 AND directory = $2",
+            Environment.MachineName,
+            Path.GetFullPath(dataDirectory)
+        );
+        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Looks whether a process may begin with what the database has.</summary>
+    /// <exception cref="DatabaseException">It has nothing, and another process was to bring the history.</exception>
+    public static async Task RequireHistoryAsync(NpgsqlConnection connection, DatabaseUrl url, string dataDirectory, CancellationToken cancellationToken)
+    {
+        await using var command = connection.Command(
+            $"""
+            SELECT directory || ' on ' || host FROM hyperspace.moves
+            WHERE NOT EXISTS (SELECT FROM {PostgresSchema.EventsOf(Journals.Default)}) AND NOT EXISTS (SELECT FROM {PostgresSchema.EventsOf(Journals.Payments)})
+            """
+        );
+        if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string place)
+        {
+            throw new DatabaseException(
+                $"The history of this peer, with its money, is still in {place}, and {url} is empty: start the peer there first, which takes it "
+                    + "over. If those files are lost, make the database anew."
+            );
+        }
+    }
+
+    /// <summary>Copies the journals of a data directory, if it has some, and renames the files.</summary>
+    /// <param name="database">Where to, with the term of this process.</param>
+    /// <param name="dataDirectory">Has them.</param>
+    /// <param name="cancellationToken">Ends it; nothing is copied then.</param>
+    /// <exception cref="DatabaseException">The database has another history already.</exception>
+    public static async Task RunAsync(DatabaseOptions database, string dataDirectory, CancellationToken cancellationToken)
+    {
+        if (!JournalAccess.HasJournalFiles(dataDirectory))
+        {
+            return;
+        }
+
+        // First, since others may begin when the journals are there.
+        await new FileCopies(database, dataDirectory).SaveFirstAsync(cancellationToken).ConfigureAwait(false);
+        var (url, left) = (database.Url, Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
+        await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.Text(url, isPooled: false), cancellationToken).ConfigureAwait(false);
+        await using (var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false))
+        {
+            await using var hold = connection.Command("SELECT hyperspace.hold_term($1, false)", database.Term);
+            await hold.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+            foreach (var (journal, name) in left)
+            {
+                using var file = SqliteJournals.Open(dataDirectory, journal);
+                file.Execute(SqliteJournals.SchemaOf(journal));
+                if (await IsThereAsync(connection, file, journal, cancellationToken).ConfigureAwait(false) is not { } isThere)
+                {
+                    throw new DatabaseException(
+                        $"{Path.Combine(dataDirectory, name)} has a history of this peer, and {url} has another one. "
+                            + $"Start with the one that is right: without --database, or with {name} moved away."
+                    );
+                }
+
+                if (!isThere)
+                {
+                    await CopyAsync(connection, file, journal, cancellationToken).ConfigureAwait(false);
+                    if (journal == Journals.Payments)
+                    {
+                        await CopyOutcomesAsync(connection, file, cancellationToken).ConfigureAwait(false);
+                    }
+                }
+            }
+
+            await using var end = connection.Command("DELETE FROM hyperspace.moves");
+            await end.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+            await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        foreach (var (_, name) in left)
+        {
+            File.Move(Path.Combine(dataDirectory, name), Path.Combine(dataDirectory, name + Moved), overwrite: true);
+        }
+    }
+
+    /// <summary>Whether the file's events are in the database, of which it may be a start that was cut off; null: it has others.</summary>
+    private static async Task<bool?> IsThereAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
+    {
+        using var last = file.Command("SELECT ordering, persistence_id, sequence_number FROM journal ORDER BY ordering DESC LIMIT 1");
+        using var row = last.ExecuteReader();
+        if (!row.Read())
+        {
+            return true;
+        }
+
+        await using var look = connection.Command(
+            $"""
+            SELECT EXISTS (SELECT FROM {PostgresSchema.EventsOf(journal)}),
+            EXISTS (SELECT FROM {PostgresSchema.EventsOf(journal)} WHERE ordering = $1 AND persistence_id = $2 AND sequence_number = $3)
+            """,
+            row.GetInt64(0),
+            row.GetString(1),
+            row.GetInt64(2)
+        );
+        await using var found = await look.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        await found.ReadAsync(cancellationToken).ConfigureAwait(false);
+        return (found.GetBoolean(0), found.GetBoolean(1)) switch
+        {
+            (_, true) => true,
+            (false, _) => false,
+            _ => null,
+        };
+    }
+
+    private static async Task CopyAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
+    {
+        var events = PostgresSchema.EventsOf(journal);
+        (string, NpgsqlDbType)[] columns =
+        [
+            ("ordering", NpgsqlDbType.Bigint),
+            ("created", NpgsqlDbType.Bigint),
+            ("deleted", NpgsqlDbType.Boolean),
+            ("persistence_id", NpgsqlDbType.Varchar),
+            ("sequence_number", NpgsqlDbType.Bigint),
+            ("message", NpgsqlDbType.Bytea),
+            ("manifest", NpgsqlDbType.Varchar),
+            ("identifier", NpgsqlDbType.Integer),
+            ("writer_uuid", NpgsqlDbType.Varchar),
+        ];
+        await CopyAsync(connection, file, "journal", events, columns, cancellationToken).ConfigureAwait(false);
+        columns =
+        [
+            ("persistence_id", NpgsqlDbType.Varchar),
+            ("sequence_number", NpgsqlDbType.Bigint),
+            ("created", NpgsqlDbType.Bigint),
+            ("snapshot", NpgsqlDbType.Bytea),
+            ("manifest", NpgsqlDbType.Varchar),
+            ("serializer_id", NpgsqlDbType.Integer),
+        ];
+        await CopyAsync(connection, file, "snapshot", PostgresSchema.SnapshotsOf(journal), columns, cancellationToken).ConfigureAwait(false);
+        await using var next = connection.Command($"SELECT setval(pg_get_serial_sequence('{events}', 'ordering'), max(ordering)) FROM {events}");
+        await next.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    private static async Task CopyOutcomesAsync(NpgsqlConnection connection, SqliteConnection file, CancellationToken cancellationToken)
+    {
+        (string, NpgsqlDbType)[] columns =
+        [
+            ("number", NpgsqlDbType.Bigint),
+            ("created", NpgsqlDbType.Bigint),
+            ("total", NpgsqlDbType.Bigint),
+            ("caller", NpgsqlDbType.Text),
+            ("request_id", NpgsqlDbType.Text),
+            ("outcome", NpgsqlDbType.Bytea),
+        ];
+        foreach (var table in (string[])["outcomes", "large_outcomes"])
+        {
+            await CopyAsync(connection, file, table, "hyperspace." + table, columns, cancellationToken).ConfigureAwait(false);
+            await using var next = connection.Command(
+                $"SELECT setval(pg_get_serial_sequence('hyperspace.{table}', 'number'), max(number)) FROM hyperspace.{table}"
+            );
+            await next.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task CopyAsync(
+        NpgsqlConnection connection,
+        SqliteConnection file,
+        string from,
+        string to,
+        (string Name, NpgsqlDbType Type)[] columns,
+        CancellationToken cancellationToken
+    )
+    {
+        var names = string.Join(", ", columns.Select(c => c.Name));
+        using var command = file.Command($"SELECT {names} FROM {from}");
+        using var row = command.ExecuteReader();
+        await using var copy = await connection
+            .BeginBinaryImportAsync($"COPY {to} ({names}) FROM STDIN (FORMAT BINARY)", cancellationToken)
+            .ConfigureAwait(false);
+        while (row.Read())
+        {
+            await copy.StartRowAsync(cancellationToken).ConfigureAwait(false);
+            for (var i = 0; i < columns.Length; i++)
+            {
+                await WriteAsync(copy, row, i, columns[i].Type, cancellationToken).ConfigureAwait(false);
+            }
+        }
+
+        await copy.CompleteAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    private static Task WriteAsync(NpgsqlBinaryImporter copy, SqliteDataReader row, int column, NpgsqlDbType type, CancellationToken cancellationToken) =>
+        row.IsDBNull(column)
+            ? copy.WriteNullAsync(cancellationToken)
+            : type switch
+            {
+                NpgsqlDbType.Bigint => copy.WriteAsync(row.GetInt64(column), type, cancellationToken),
+                NpgsqlDbType.Integer => copy.WriteAsync(row.GetInt32(column), type, cancellationToken),
+                NpgsqlDbType.Boolean => copy.WriteAsync(row.GetBoolean(column), type, cancellationToken),
+                NpgsqlDbType.Bytea => copy.WriteAsync(row.GetFieldValue<byte[]>(column), type, cancellationToken),
+                _ => copy.WriteAsync(row.GetString(column), type, cancellationToken),
+            };
+}

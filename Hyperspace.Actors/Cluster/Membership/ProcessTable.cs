@@ -1,0 +1,125 @@
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Persistence.Postgres;
+using Npgsql;
+
+namespace Hyperspace.Actors.Cluster.Membership;
+
+/// <summary>The processes of a peer, as each of them shows itself. Who runs the peer, the lock decides, not this.</summary>
+internal static class ProcessTable
+{
+    /// <summary>Shows that a process is there, reads where the active one is, and removes those that have not shown themselves for a minute.</summary>
+    public static async Task ShowAsync(NpgsqlConnection connection, Guid process, bool isActive, ProcessStatus status, CancellationToken cancellationToken)
+    {
+        var gateway = isActive ? status.Gateway : null;
+        await using var command = connection.Command(
+            """
+            WITH gone AS (DELETE FROM hyperspace.processes WHERE seen < now() - interval '1 minute' AND id <> $1),
+            shown AS (
+                INSERT INTO hyperspace.processes (id, host, process_id, is_active, calls, address, gateway, term, build, settings, is_member, served)
+                VALUES ($1, $2, $3, $4, $5, nullif($6, ''), nullif($7, ''), $8, $9, $10, $11, $12)
+                ON CONFLICT (id) DO UPDATE SET seen = now(), backend = pg_backend_pid(), calls = excluded.calls, address = excluded.address,
+                gateway = excluded.gateway, term = excluded.term, build = excluded.build, settings = excluded.settings, is_member = excluded.is_member,
+                served = excluded.served)
+            SELECT address, gateway, term, build, settings FROM hyperspace.processes WHERE is_active LIMIT 1
+            """,
+            process,
+            Environment.MachineName,
+            Environment.ProcessId,
+            isActive,
+            status.Calls,
+            (isActive ? status.Address : null) ?? "",
+            gateway?.Address ?? "",
+            gateway?.Term ?? 0,
+            gateway?.Build ?? "",
+            gateway?.Settings ?? "",
+            !isActive && status.IsMember,
+            status.Served
+        );
+        await using var active = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        var isThere = await active.ReadAsync(cancellationToken).ConfigureAwait(false);
+        status.ActiveAddress = isThere ? active[0] as string : null;
+        status.ActiveGateway =
+            isThere && active[1] is string address ? new GatewayEntry(address, active.GetInt64(2), active.GetString(3), active.GetString(4)) : null;
+    }
+
+    /// <summary>
+    /// Ends the connection of a process that has the lock and has not shown itself for so long: it hangs, and its machine keeps the connection up.
+    /// </summary>
+    public static async Task EndSilentAsync(NpgsqlConnection connection, TimeSpan silence, CancellationToken cancellationToken)
+    {
+        await using var command = connection.Command(
+            """
+            SELECT pg_terminate_backend(backend) FROM hyperspace.processes
+            WHERE is_active AND seen < now() - $1 AND backend IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted)
+            """,
+            silence
+        );
+        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Ends the connections that are in the midst of a write of an earlier term.</summary>
+    public static async Task EndWritersAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    {
+        await using var command = connection.Command(
+            """
+            SELECT pg_terminate_backend(pid) FROM pg_locks
+            WHERE locktype = 'advisory' AND granted AND pid <> pg_backend_pid() AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+            AND (classid::bigint << 32) + objid::bigint = $1
+            """,
+            PostgresSchema.TermLock
+        );
+        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Ends the connections of members that have stopped in the midst of a write for so long: readers and other writers would wait for them.</summary>
+    public static async Task EndStalledMembersAsync(NpgsqlConnection connection, TimeSpan silence, CancellationToken cancellationToken)
+    {
+        // The function, since the view's joins would be planned at each look.
+        await using var command = connection.Command(
+            """
+            SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL)
+            WHERE datid = (SELECT oid FROM pg_database WHERE datname = current_database()) AND application_name = $1
+            AND wait_event = 'ClientRead' AND xact_start < now() - $2
+            """,
+            PostgresConnection.Member,
+            silence
+        );
+        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Removes a process that ends.</summary>
+    public static async Task LeaveAsync(NpgsqlConnection connection, Guid process)
+    {
+        await using var command = connection.Command("DELETE FROM hyperspace.processes WHERE id = $1", process);
+        await command.ExecuteNonQueryAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>All of them, the active one first.</summary>
+    public static async Task<IReadOnlyList<PeerMember>> ReadAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    {
+        // By way of JSON, since the table has no such columns while only older builds use it.
+        await using var command = connection.Command(
+            """
+            SELECT host, process_id, is_active, since, now() - seen, coalesce((to_jsonb(p) ->> 'calls')::integer, 0), to_jsonb(p) ->> 'address',
+            coalesce((to_jsonb(p) ->> 'is_member')::boolean, false), coalesce((to_jsonb(p) ->> 'served')::bigint, 0)
+            FROM hyperspace.processes p ORDER BY is_active DESC, since
+            """
+        );
+        await using var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        var members = new List<PeerMember>();
+        while (await row.ReadAsync(cancellationToken).ConfigureAwait(false))
+        {
+            members.Add(
+                new PeerMember(row.GetString(0), row.GetInt32(1), row.GetBoolean(2), row.GetFieldValue<DateTimeOffset>(3), row.GetFieldValue<TimeSpan>(4))
+                {
+                    Calls = row.GetInt32(5),
+                    Address = row.IsDBNull(6) ? null : row.GetString(6),
+                    IsMember = row.GetBoolean(7),
+                    Served = row.GetInt64(8),
+                }
+            );
+        }
+
+        return members;
+    }
+}

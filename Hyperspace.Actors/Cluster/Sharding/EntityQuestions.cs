@@ -1,0 +1,73 @@
+using Akka.Actor;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.State;
+
+namespace Hyperspace.Actors.Cluster.Sharding;
+
+/// <summary>Questions to actors that may be sessions or channels in another process.</summary>
+public static class EntityQuestions
+{
+    /// <summary>
+    /// Asks an actor of this process. In a cluster, a command that does the same when it comes twice is told again whenever a member has been removed
+    /// meanwhile; a paying channel stays in its process while it carries out any other.
+    /// </summary>
+    /// <exception cref="AskTimeoutException">No answer came in time.</exception>
+    public static Task<object> AskEntityAsync(this IActorRef actor, object command, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        (actor is ActorRefWithCell local ? PeerCluster.Of(local.Underlying.System) : null) switch
+        {
+            { } cluster when IsRepeatable(command) => AskAgainAsync(cluster, actor, command, timeout, cancellationToken),
+            { } cluster when command is IPayerChannelMessage paying and not MeteringCommands.Raise => AskInPlaceAsync(
+                cluster,
+                actor,
+                paying,
+                timeout,
+                cancellationToken
+            ),
+            _ => actor.Ask<object>(command, timeout, cancellationToken),
+        };
+
+    private static bool IsRepeatable(object command) =>
+        command
+            is ISessionMessage
+                or PayeeChannelCommands.Get
+                or PayerChannelCommands.Get
+                or PayerChannelCommands.GetHistory
+                or PayerChannelCommands.Pay
+                or PayerChannelCommands.Repeat
+                or PayerChannelCommands.ReportOutcome
+                or PayerChannelCommands.Resolve
+                or PayerChannelCommands.ApplyRefund
+                or MeteringCommands.EndStream;
+
+    private static async Task<object> AskInPlaceAsync(
+        PeerCluster cluster,
+        IActorRef region,
+        IPayerChannelMessage command,
+        TimeSpan timeout,
+        CancellationToken stop
+    )
+    {
+        using var use = await cluster.UseOf<ActorKeys.PayerChannels>().BeginAsync(command.ChannelKey.ToString(), stop).ConfigureAwait(false);
+        return await region.Ask<object>(command, timeout, stop).ConfigureAwait(false);
+    }
+
+    private static async Task<object> AskAgainAsync(PeerCluster cluster, IActorRef region, object command, TimeSpan timeout, CancellationToken stop)
+    {
+        var (removal, replyTo) = (cluster.NextRemoval, (IActorRef?)null);
+        var answer = region.Ask<object>(Remember, timeout, stop);
+        while (await Task.WhenAny(answer, removal).ConfigureAwait(false) != answer)
+        {
+            removal = cluster.NextRemoval;
+            region.Tell(command, replyTo);
+        }
+
+        return await answer.ConfigureAwait(false);
+
+        object Remember(IActorRef asker)
+        {
+            replyTo = asker;
+            return command;
+        }
+    }
+}

@@ -1,0 +1,123 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Akka.Event;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Cluster.Sharding;
+
+/// <summary>
+/// The <see cref="OutboundCalls"/> of other processes that this one serves. They are the process's: an entity only hands them over, so that they run where it
+/// is. Safe for concurrent use.
+/// </summary>
+internal sealed class InboundCalls(TimeProvider time)
+{
+    private static readonly TimeSpan LastMoment = TimeSpan.FromSeconds(1);
+    private readonly ConcurrentDictionary<Type, Func<IInternalMessage, CancellationToken, IAsyncEnumerable<object>>> _handlers = new();
+    private readonly ConcurrentDictionary<(IActorRef Caller, long Call), CancellationTokenSource> _running = new();
+    private readonly CallsUnderway _underway = new();
+
+    /// <summary>Told of a handler that threw anything but an <see cref="RpcException"/>, which none should.</summary>
+    public ILoggingAdapter Log { get; set; } = NoLogger.Instance;
+
+    /// <summary>Serves requests of a type: <paramref name="handler"/> yields the parts of the answer.</summary>
+    public void Handle<TRequest>(Func<TRequest, CancellationToken, IAsyncEnumerable<object>> handler)
+        where TRequest : IInternalMessage => _handlers[typeof(TRequest)] = (request, stop) => handler((TRequest)request, stop);
+
+    /// <summary>As above, for an answer of one part; null: of none.</summary>
+    public void HandleOnce<TRequest>(Func<TRequest, CancellationToken, Task<object?>> handler)
+        where TRequest : IInternalMessage
+    {
+        Handle<TRequest>(AnswerAsync);
+
+        async IAsyncEnumerable<object> AnswerAsync(TRequest request, [EnumeratorCancellation] CancellationToken stop)
+        {
+            if (await handler(request, stop).ConfigureAwait(false) is { } answer)
+            {
+                yield return answer;
+            }
+        }
+    }
+
+    /// <summary>Carries a command out; it does not wait for the call.</summary>
+    public void Receive(ICallCommand command, IActorRef caller)
+    {
+        switch (command)
+        {
+            case CallCommands.Begin begin when _underway.TryBegin() is { } counted:
+                var stop = _running[(caller, begin.Call)] = new CancellationTokenSource();
+                _ = Task.Run(() => ServeAsync(begin, caller, counted, stop.Token));
+                break;
+            case CallCommands.Begin begin:
+                caller.Tell(new CallEvents.Declined(begin.Call), ActorRefs.NoSender);
+                break;
+            case CallCommands.Cancel cancel when _running.TryGetValue((caller, cancel.Call), out var unwanted):
+                _ = unwanted.CancelAsync();
+                break;
+            case CallCommands.Check check when !_running.ContainsKey((caller, check.Call)):
+                caller.Tell(CallEvents.Failed.Lost(check.Call), ActorRefs.NoSender);
+                break;
+        }
+    }
+
+    /// <summary>Cancels the calls of a process that is gone.</summary>
+    public void CancelOf(Address process)
+    {
+        foreach (var (_, stop) in _running.Where(call => call.Key.Caller.Path.Address == process))
+        {
+            _ = stop.CancelAsync();
+        }
+    }
+
+    /// <summary>Declines further calls, gives those that run a moment to end unless nobody waits for them, and then breaks them off.</summary>
+    public async Task StopAsync(bool isWaitedFor)
+    {
+        await _underway.StopAsync(isWaitedFor ? LastMoment : TimeSpan.Zero, time).ConfigureAwait(false);
+        await Task.WhenAll(_running.Values.Select(stop => stop.CancelAsync())).ConfigureAwait(false);
+    }
+
+    private async Task ServeAsync(CallCommands.Begin begin, IActorRef caller, IDisposable counted, CancellationToken stop)
+    {
+        using var activity = TraceContext.Continue(begin.Traceparent, "cluster call");
+        ICallEvent last = new CallEvents.Ended(begin.Call);
+        try
+        {
+            await foreach (var part in _handlers[begin.Request.GetType()](begin.Request, stop).ConfigureAwait(false))
+            {
+                stop.ThrowIfCancellationRequested();
+                if (part is ILargePart { IsLarge: true })
+                {
+                    // Whoever has not got it by then is about to be removed.
+                    await ((Task)caller.Ask(new CallEvents.Answered(begin.Call, part), ClusterLimits.Silence)).ConfigureAwait(
+                        ConfigureAwaitOptions.SuppressThrowing
+                    );
+                }
+                else
+                {
+                    caller.Tell(new CallEvents.Answered(begin.Call, part), ActorRefs.NoSender);
+                }
+            }
+        }
+        catch (RpcException e)
+        {
+            last = new CallEvents.Failed(begin.Call, (int)e.Status, e.Message);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            last = CallEvents.Failed.Lost(begin.Call);
+        }
+        catch (Exception e)
+        {
+            Log.Error(e, "A call of another process failed in a way that is a defect: {0}", begin.Request.GetType().Name);
+            last = new CallEvents.Failed(begin.Call, (int)RpcStatus.Internal, "The call failed in a way that is a defect of the peer.");
+        }
+
+        // First the end, so that no check is answered before it.
+        caller.Tell(last, ActorRefs.NoSender);
+        _running.TryRemove((caller, begin.Call), out _);
+        counted.Dispose();
+    }
+}

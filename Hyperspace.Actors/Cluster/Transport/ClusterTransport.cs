@@ -1,0 +1,89 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Remote.Transport;
+using Hyperspace.Actors.Configuration;
+
+namespace Hyperspace.Actors.Cluster.Transport;
+
+/// <summary>Where a <see cref="ClusterTransport"/> listens, and what it shows.</summary>
+internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certificate2 certificate) : Setup
+{
+    public ClusterEndpoint Endpoint => endpoint;
+
+    public X509Certificate2 Certificate => certificate;
+}
+
+/// <summary>
+/// Akka.Remote over the connections that the processes of a peer have for everything else: TLS in which both show the <see cref="ClusterCertificate"/>. Akka's
+/// own transport ends its actor system when a handshake that it began fails; then a member that dies at a bad moment would stop the peer.
+/// </summary>
+internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
+{
+    private readonly ClusterTransportSetup _setup;
+    private readonly ConcurrentDictionary<ClusterAssociation, bool> _open = new();
+    private readonly TaskCompletionSource<IAssociationEventListener> _akka = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private ClusterListener? _listener;
+    private Address? _self;
+
+    public ClusterTransport(ActorSystem system, Config config)
+    {
+        (System, Config, SchemeIdentifier, MaximumPayloadBytes) = (system, config, "ssl.tcp", ClusterLimits.MessageBytes);
+        _setup = system.Settings.Setup.Get<ClusterTransportSetup>().Value;
+    }
+
+    public override bool IsResponsibleFor(Address remote) => true;
+
+    public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
+    {
+        _listener = new ClusterListener(_setup.Endpoint, ClusterCertificate.Server(_setup.Certificate), ServeAsync, TimeProvider.System, System.Log);
+        _self = new Address(SchemeIdentifier, System.Name, _setup.Endpoint.Host, _listener.Port);
+        return Task.FromResult((_self, _akka));
+    }
+
+    public override async Task<AssociationHandle> Associate(Address remoteAddress)
+    {
+        try
+        {
+            using var limit = new CancellationTokenSource(ClusterListener.HandshakeTimeout);
+            var tls = await ClusterConnection
+                .OpenAsync($"{remoteAddress.Host}:{remoteAddress.Port}", _setup.Certificate, null, limit.Token)
+                .ConfigureAwait(false);
+            var association = new ClusterAssociation(_self!, remoteAddress, tls);
+            _ = RunAsync(association, CancellationToken.None);
+            return association;
+        }
+        catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)
+        {
+            throw new InvalidAssociationException($"{remoteAddress} can't be reached: {e.Message}");
+        }
+    }
+
+    public override async Task<bool> Shutdown()
+    {
+        await Task.WhenAll(_open.Keys.Select(association => association.CloseAsync())).ConfigureAwait(false);
+        await (_listener?.DisposeAsync() ?? default).ConfigureAwait(false);
+        return true;
+    }
+
+    private async Task ServeAsync(SslStream tls, IPEndPoint from, CancellationToken closing)
+    {
+        var akka = await _akka.Task.WaitAsync(closing).ConfigureAwait(false);
+        var association = new ClusterAssociation(_self!, new Address(SchemeIdentifier, System.Name, from.Address.ToString(), from.Port), tls);
+        akka.Notify(new InboundAssociation(association));
+        await RunAsync(association, closing).ConfigureAwait(false);
+    }
+
+    private async Task RunAsync(ClusterAssociation association, CancellationToken closing)
+    {
+        _open[association] = true;
+        await association.RunAsync(closing).ConfigureAwait(false);
+        _open.TryRemove(association, out _);
+    }
+}

@@ -1,0 +1,75 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Unicode;
+
+namespace Hyperspace.Actors.Common;
+
+/// <summary>Reads untrusted bodies up to a limit, whatever length they declare.</summary>
+internal static class BoundedReader
+{
+    /// <summary>The whole body, or null when it is longer than <paramref name="limit"/> bytes.</summary>
+    public static async Task<byte[]?> ReadAsync(Stream body, int limit, CancellationToken cancellationToken) =>
+        await ReadUpToAsync(body, limit, cancellationToken).ConfigureAwait(false) is (var whole, IsCut: false) ? whole : null;
+
+    /// <summary>The body, cut when it is longer than <paramref name="limit"/> bytes.</summary>
+    public static async Task<(byte[] Bytes, bool IsCut)> ReadUpToAsync(Stream body, int limit, CancellationToken cancellationToken)
+    {
+        var buffer = ArrayPool<byte>.Shared.Rent(16 * 1024);
+        try
+        {
+            using var whole = new MemoryStream();
+            int read;
+            while ((read = await body.ReadAsync(buffer, cancellationToken).ConfigureAwait(false)) > 0)
+            {
+                if (whole.Length + read > limit)
+                {
+                    whole.Write(buffer, 0, limit - (int)whole.Length);
+                    return (whole.ToArray(), true);
+                }
+
+                whole.Write(buffer, 0, read);
+            }
+
+            return (whole.ToArray(), false);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    /// <summary>
+    /// The text of a body: in the encoding of its byte order mark, else in the declared charset, else in UTF-8, or in windows-1252 when it is not
+    /// that (as browsers do). Null when the charset is unknown.
+    /// </summary>
+    public static string? Decode(byte[] body, string? charset)
+    {
+        var encoding =
+            charset is not null ? EncodingOf(charset)
+            : Utf8.IsValid(body) ? Encoding.UTF8
+            : CodePagesEncodingProvider.Instance.GetEncoding(1252);
+        if (encoding is null)
+        {
+            return null;
+        }
+
+        using var reader = new StreamReader(new MemoryStream(body), encoding, detectEncodingFromByteOrderMarks: true);
+        return reader.ReadToEnd();
+    }
+
+    /// <summary>The encoding that a charset names; null when it is unknown.</summary>
+    public static Encoding? EncodingOf(string charset)
+    {
+        var name = charset.Trim('"', '\'', ' ');
+        try
+        {
+            return name.Equals("utf8", StringComparison.OrdinalIgnoreCase)
+                ? Encoding.UTF8
+                : CodePagesEncodingProvider.Instance.GetEncoding(name) ?? Encoding.GetEncoding(name);
+        }
+        catch (Exception e) when (e is ArgumentException or NotSupportedException)
+        {
+            return null;
+        }
+    }
+}

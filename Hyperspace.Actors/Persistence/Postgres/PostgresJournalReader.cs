@@ -1,0 +1,87 @@
+using Hyperspace.Actors.Persistence.Journal;
+using Npgsql;
+
+namespace Hyperspace.Actors.Persistence.Postgres;
+
+/// <summary>
+/// Reads all events of a journal in PostgreSQL in the order of their places. Several processes write, and each commits when it is done, so a place may be
+/// filled after later ones. A reader that meets an empty place waits for the writes under way: what is empty then stays so.
+/// </summary>
+internal sealed class PostgresJournalReader(string connection, string journal) : IJournalReader
+{
+    private const string Columns = "ordering, persistence_id, sequence_number, created, identifier, manifest, message";
+    private readonly string _events = PostgresSchema.EventsOf(journal);
+
+    // No place up to this one is filled any more.
+    private long _final;
+
+    public IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue)
+    {
+        var rows = Page(ordering, limit, last);
+        if (rows.Where((row, i) => row.Ordering - 1 > Math.Max(_final, i == 0 ? ordering : rows[i - 1].Ordering)).Any())
+        {
+            _final = WaitForWriters();
+            return Page(ordering, limit, Math.Min(last, _final));
+        }
+
+        return rows;
+    }
+
+    public IReadOnlyList<string> Newest(string prefix, int limit) =>
+        Query(
+            $"SELECT persistence_id FROM {_events} WHERE sequence_number = 1 AND starts_with(persistence_id, $1) ORDER BY ordering DESC LIMIT $2",
+            row => row.GetString(0),
+            prefix,
+            limit
+        );
+
+    public JournalRow? Find(long ordering) => Rows($"SELECT {Columns} FROM {_events} WHERE ordering = $1", ordering) is [var row] ? row : null;
+
+    public void Dispose() { }
+
+    private List<JournalRow> Page(long ordering, int limit, long last) =>
+        Rows($"SELECT {Columns} FROM {_events} WHERE ordering > $1 AND ordering <= $2 ORDER BY ordering LIMIT $3", ordering, last, limit);
+
+    /// <summary>The last place when nobody writes. Not by a lock of the table, which would also wait for a vacuum, and all writers behind it.</summary>
+    private long WaitForWriters()
+    {
+        using var open = new NpgsqlConnection(connection);
+        open.Open();
+        using var transaction = open.BeginTransaction();
+        using var wait = open.Command($"SET LOCAL lock_timeout = '2s'; SELECT pg_advisory_xact_lock({PostgresSchema.TermLock})");
+        wait.ExecuteNonQuery();
+        using var highest = open.Command($"SELECT coalesce(max(ordering), 0) FROM {_events}");
+        return (long)highest.ExecuteScalar()!;
+    }
+
+    private List<JournalRow> Rows(string sql, params ReadOnlySpan<object> parameters) =>
+        Query(
+            sql,
+            row => new JournalRow(
+                row.GetInt64(0),
+                row.GetString(1),
+                row.GetInt64(2),
+                new DateTimeOffset(row.GetInt64(3), TimeSpan.Zero),
+                row.IsDBNull(4) ? 0 : row.GetInt32(4),
+                row.IsDBNull(5) ? "" : row.GetString(5),
+                row.GetFieldValue<byte[]>(6)
+            ),
+            parameters
+        );
+
+    // A connection of the pool each time: none is kept that a restart of the server has broken.
+    private List<T> Query<T>(string sql, Func<NpgsqlDataReader, T> read, params ReadOnlySpan<object> parameters)
+    {
+        using var open = new NpgsqlConnection(connection);
+        open.Open();
+        using var command = open.Command(sql, parameters);
+        using var row = command.ExecuteReader();
+        var found = new List<T>();
+        while (row.Read())
+        {
+            found.Add(read(row));
+        }
+
+        return found;
+    }
+}

@@ -1,0 +1,110 @@
+using Hyperspace.Actors.Persistence.Journal;
+using Microsoft.Data.Sqlite;
+
+namespace Hyperspace.Actors.Persistence.Sqlite;
+
+/// <summary>
+/// Reads all events of a SQLite journal in the order in which they were written, a page at a time. The plugin's own query side is not used: it polls
+/// the file every second even when idle, serves one journal per configuration, and ends with an error at the first event that a later version wrote.
+/// SQLite gives out the ordering inside the one write transaction at a time, so an event never appears behind one that was read. One reader for one
+/// thread at a time.
+/// </summary>
+internal sealed class JournalReader : IJournalReader
+{
+    private const string Columns = "ordering, persistence_id, sequence_number, created, identifier, manifest, message";
+    private readonly SqliteConnection _connection;
+    private bool _hasTable;
+
+    /// <summary>Opens the file to read it; it must be there.</summary>
+    public JournalReader(string path) => _connection = SqliteFile.OpenToRead(path);
+
+    /// <summary>The payments journal of a data directory.</summary>
+    public static JournalReader Payments(string dataDirectory) => new(Path.Combine(dataDirectory, SqliteJournals.PaymentsFile));
+
+    public IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue)
+    {
+        using var command = _connection.CreateCommand();
+        command.CommandText = $"SELECT {Columns} FROM journal WHERE ordering > $after AND ordering <= $last ORDER BY ordering LIMIT $limit";
+        command.Parameters.AddWithValue("$after", ordering);
+        command.Parameters.AddWithValue("$last", last);
+        command.Parameters.AddWithValue("$limit", limit);
+        return Rows(command);
+    }
+
+    public IReadOnlyList<string> Newest(string prefix, int limit)
+    {
+        if (!HasTable())
+        {
+            return [];
+        }
+
+        // The signs keep SQLite from reading every event under the prefix: the index of first events has them in order.
+        using var command = _connection.Command(
+            """
+            SELECT persistence_id FROM journal WHERE sequence_number = 1 AND +persistence_id >= $prefix AND +persistence_id < $end
+            ORDER BY ordering DESC LIMIT $limit
+            """,
+            ("$prefix", prefix),
+            ("$end", prefix + "\U0010FFFF"),
+            ("$limit", limit)
+        );
+        using var reader = command.ExecuteReader();
+        var ids = new List<string>();
+        while (reader.Read())
+        {
+            ids.Add(reader.GetString(0));
+        }
+
+        return ids;
+    }
+
+    public JournalRow? Find(long ordering)
+    {
+        using var command = _connection.CreateCommand();
+        command.CommandText = $"SELECT {Columns} FROM journal WHERE ordering = $ordering";
+        command.Parameters.AddWithValue("$ordering", ordering);
+        return Rows(command) is [var row] ? row : null;
+    }
+
+    public void Dispose() => _connection.Dispose();
+
+    private List<JournalRow> Rows(SqliteCommand command)
+    {
+        var rows = new List<JournalRow>();
+        if (!HasTable())
+        {
+            return rows;
+        }
+
+        using var reader = command.ExecuteReader();
+        while (reader.Read())
+        {
+            rows.Add(
+                new JournalRow(
+                    reader.GetInt64(0),
+                    reader.GetString(1),
+                    reader.GetInt64(2),
+                    new DateTimeOffset(reader.GetInt64(3), TimeSpan.Zero),
+                    reader.IsDBNull(4) ? 0 : reader.GetInt32(4),
+                    reader.IsDBNull(5) ? "" : reader.GetString(5),
+                    reader.GetFieldValue<byte[]>(6)
+                )
+            );
+        }
+
+        return rows;
+    }
+
+    // The plugin makes it when it starts.
+    private bool HasTable()
+    {
+        if (!_hasTable)
+        {
+            using var command = _connection.CreateCommand();
+            command.CommandText = "SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name = 'journal'";
+            _hasTable = (long)command.ExecuteScalar()! > 0;
+        }
+
+        return _hasTable;
+    }
+}

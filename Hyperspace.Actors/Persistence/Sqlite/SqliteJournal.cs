@@ -1,0 +1,122 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Serialization;
+using Hyperspace.Actors.Persistence.Journal;
+
+namespace Hyperspace.Actors.Persistence.Sqlite;
+
+/// <summary>
+/// Akka.Persistence's journal in a SQLite file, in the tables of Akka.Persistence.Sql, which wrote them before (ADR-0049). Events that are deleted leave their
+/// last one behind, marked: its number is never given out again. So the newest row always stays, and <c>ordering</c> grows without
+/// <c>AUTOINCREMENT</c>, which writes a page more in each commit.
+/// </summary>
+internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
+{
+    /// <summary>Makes the table, and drops indexes that earlier versions made and nothing reads by.</summary>
+    public const string Schema = """
+        CREATE TABLE IF NOT EXISTS journal (
+            ordering INTEGER NOT NULL PRIMARY KEY,
+            created INTEGER NOT NULL,
+            deleted BIT NOT NULL,
+            persistence_id NVARCHAR(255) NOT NULL,
+            sequence_number INTEGER NOT NULL,
+            message VARBINARY NOT NULL,
+            tags NVARCHAR(100) NULL,
+            manifest NVARCHAR(500) NULL,
+            identifier INTEGER NULL,
+            writer_uuid NVARCHAR(128) NULL
+        );
+        CREATE UNIQUE INDEX IF NOT EXISTS journal_uq ON journal (persistence_id, sequence_number);
+        CREATE INDEX IF NOT EXISTS journal_first ON journal (ordering, persistence_id) WHERE sequence_number = 1;
+        DROP INDEX IF EXISTS journal_created_idx;
+        DROP INDEX IF EXISTS journal_sequence_number_idx;
+        """;
+
+    private const string Insert = """
+        INSERT INTO journal (created, deleted, persistence_id, sequence_number, message, manifest, identifier, writer_uuid)
+        VALUES ($0, 0, $1, $2, $3, $4, $5, $6)
+        """;
+
+    private const string Highest = "SELECT max(sequence_number) FROM journal WHERE persistence_id = $0";
+
+    private const string Replay = """
+        SELECT sequence_number, message, manifest, identifier, writer_uuid, created FROM journal
+        WHERE persistence_id = $0 AND sequence_number BETWEEN $1 AND $2 AND deleted = 0 ORDER BY sequence_number LIMIT $3
+        """;
+
+    private const string Mark = "UPDATE journal SET deleted = 1 WHERE persistence_id = $0 AND sequence_number <= $1";
+
+    private const string Delete = """
+        DELETE FROM journal WHERE persistence_id = $0 AND deleted = 1
+        AND sequence_number < (SELECT max(sequence_number) FROM journal WHERE persistence_id = $0 AND deleted = 1)
+        """;
+
+    private readonly SqliteStore _file = JournalStores<SqliteStore>.Of(Context.System, config);
+    private readonly Serialization _serialization = Context.System.Serialization;
+    private readonly ActorCell _cell = (ActorCell)Context;
+    private readonly UnwrittenJournals _unwritten = UnwrittenJournals.Of(Context.System);
+
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
+        _unwritten.Take(persistenceId) ? Task.FromResult(0L) : _file.ReadAsync(file => file.Scalar(Highest, persistenceId) as long? ?? 0);
+
+    public override Task ReplayMessagesAsync(
+        IActorContext context,
+        string persistenceId,
+        long fromSequenceNr,
+        long toSequenceNr,
+        long max,
+        Action<IPersistentRepresentation> recoveryCallback
+    ) =>
+        _file.ReadAsync(file =>
+        {
+            using var rows = file.Read(Replay, persistenceId, fromSequenceNr, toSequenceNr, max);
+            while (rows.Read())
+            {
+                recoveryCallback(
+                    new Persistent(
+                        JournalPayload.Read(_serialization, rows, 1),
+                        rows.GetInt64(0),
+                        persistenceId,
+                        writerGuid: rows.IsDBNull(4) ? null : rows.GetString(4),
+                        timestamp: rows.GetInt64(5)
+                    )
+                );
+            }
+
+            return true;
+        });
+
+    protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
+    {
+        var writes = JournalWrites.Of(_serialization, messages);
+        var now = DateTime.UtcNow;
+        await _file
+            .WriteAsync(
+                file =>
+                {
+                    foreach (var (e, payload) in writes.Events)
+                    {
+                        file.Execute(Insert, now.Ticks, e.PersistenceId, e.SequenceNr, payload.Bytes, payload.Manifest, payload.SerializerId, e.WriterGuid);
+                    }
+
+                    foreach (var outcome in writes.Outcomes)
+                    {
+                        SqliteOutcomes.Keep(file, outcome, now);
+                    }
+                },
+                isAlone: _cell.NumberOfMessages == 0
+            )
+            .ConfigureAwait(false);
+        return writes.Results;
+    }
+
+    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
+        _file.WriteAsync(file =>
+        {
+            file.Execute(Mark, persistenceId, toSequenceNr);
+            file.Execute(Delete, persistenceId);
+        });
+}

@@ -1,0 +1,56 @@
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts.Micropayments;
+
+namespace Hyperspace.Actors.Persistence.Sqlite;
+
+/// <summary>What paid calls gave, in the file of the payments journal. Each row has the sum of all bytes up to it, by which the oldest ones go.</summary>
+internal static class SqliteOutcomes
+{
+    /// <summary>Makes the tables.</summary>
+    public static readonly string Schema = Table("outcomes") + Table("large_outcomes");
+
+    private const string Find = """
+        SELECT outcome FROM (
+            SELECT created, outcome FROM outcomes WHERE request_id = $0 AND caller = $1
+            UNION ALL SELECT created, outcome FROM large_outcomes WHERE request_id = $0 AND caller = $1)
+        ORDER BY created DESC LIMIT 1
+        """;
+
+    private static readonly (string Insert, string Forget) Small = Statements("outcomes");
+    private static readonly (string Insert, string Forget) Large = Statements("large_outcomes");
+
+    /// <summary>Keeps one, within the transaction of the event that brings it.</summary>
+    public static void Keep(SqliteStatements file, PaidOutcome outcome, DateTimeOffset now)
+    {
+        var (bytes, isLarge) = (outcome.Content.Length + OutcomeLimits.RowBytes, outcome.Content.Length > OutcomeLimits.LargeBytes);
+        var ((insert, forget), total) = isLarge ? (Large, OutcomeLimits.TotalLargeBytes) : (Small, OutcomeLimits.TotalBytes);
+        file.Execute(insert, now.ToUnixTimeMilliseconds(), bytes, outcome.Caller, outcome.RequestId, outcome.Content);
+
+        // So many rows have the room that this one takes.
+        file.Execute(forget, (bytes / OutcomeLimits.RowBytes) + 1, (now - OutcomeLimits.Lifetime).ToUnixTimeMilliseconds(), total);
+    }
+
+    /// <summary>Those of a file.</summary>
+    public static PaidOutcomes Of(SqliteStore file) => new((caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]));
+
+    private static string Table(string name) =>
+        $"""
+            CREATE TABLE IF NOT EXISTS {name} (
+                number INTEGER PRIMARY KEY, created INTEGER NOT NULL, total INTEGER NOT NULL,
+                caller TEXT NOT NULL, request_id TEXT NOT NULL, outcome BLOB NOT NULL);
+            CREATE INDEX IF NOT EXISTS {name}_by_request ON {name} (request_id);
+
+            """;
+
+    private static (string Insert, string Forget) Statements(string table) =>
+        (
+            $"""
+            INSERT INTO {table} (created, total, caller, request_id, outcome)
+            VALUES ($0, $1 + coalesce((SELECT total FROM {table} ORDER BY number DESC LIMIT 1), 0), $2, $3, $4)
+            """,
+            $"""
+            DELETE FROM {table} WHERE number IN (SELECT number FROM {table} ORDER BY number LIMIT $0)
+            AND (created < $1 OR total <= (SELECT total FROM {table} ORDER BY number DESC LIMIT 1) - $2)
+            """
+        );
+}

@@ -1,0 +1,140 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Common;
+
+/// <summary>Content blocks as MCP writes them, and as they cross the wire: with their binary data as bytes.</summary>
+public static class ContentBlocks
+{
+    private const int MaxNamed = 300;
+    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    /// <summary>The block as MCP writes it.</summary>
+    /// <param name="block">One that <see cref="Read"/> or <see cref="Clean"/> gave.</param>
+    public static JsonObject ToJson(ContentBlock block)
+    {
+        var json = StrictJson.ParseNode(block.Json)!.AsObject();
+        if (!block.Data.IsEmpty)
+        {
+            var data = Convert.ToBase64String(block.Data.Span);
+            if (json["resource"] is JsonObject resource)
+            {
+                resource["blob"] = data;
+            }
+            else
+            {
+                json["data"] = data;
+            }
+        }
+
+        return json;
+    }
+
+    /// <summary>A block that MCP wrote; null when it is none that can be handed on. Data that is no base64 stays the text that it is.</summary>
+    internal static ContentBlock? Read(JsonElement block)
+    {
+        if (block.ValueKind != JsonValueKind.Object)
+        {
+            return null;
+        }
+
+        var data = ByteString.Empty;
+        var text = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(text, Readable))
+        {
+            var isResource = block.TryGetProperty("resource", out var resource) && resource.ValueKind == JsonValueKind.Object;
+            writer.WriteStartObject();
+            foreach (var member in block.EnumerateObject())
+            {
+                if (isResource && member.NameEquals("resource") && member.Value.ValueKind == JsonValueKind.Object)
+                {
+                    writer.WriteStartObject(member.Name);
+                    foreach (var inner in member.Value.EnumerateObject())
+                    {
+                        Copy(inner, inner.NameEquals("blob"), writer, ref data);
+                    }
+
+                    writer.WriteEndObject();
+                }
+                else
+                {
+                    Copy(member, !isResource && member.NameEquals("data"), writer, ref data);
+                }
+            }
+
+            writer.WriteEndObject();
+        }
+
+        return Clean(new ContentBlock { Json = Encoding.UTF8.GetString(text.WrittenSpan), Data = data });
+    }
+
+    /// <summary>Binary data as a block: an image, a sound, or else a resource that is named by its hash (RFC 6920).</summary>
+    internal static ContentBlock Of(byte[] data, string mimeType)
+    {
+        var type = mimeType[..Math.Max(0, mimeType.IndexOf('/', StringComparison.Ordinal))];
+        var hash = System.Buffers.Text.Base64Url.EncodeToString(System.Security.Cryptography.SHA256.HashData(data));
+        var json = type is "image" or "audio"
+            ? new JsonObject { ["type"] = type, ["mimeType"] = mimeType }
+            : new JsonObject
+            {
+                ["type"] = "resource",
+                ["resource"] = new JsonObject { ["uri"] = $"ni:///sha-256;{hash}", ["mimeType"] = mimeType },
+            };
+        return new ContentBlock { Json = json.ToJsonString(), Data = ByteString.CopyFrom(data) };
+    }
+
+    /// <summary>A block of another peer, as <see cref="ToJson"/> can write it; null when it is none.</summary>
+    internal static ContentBlock? Clean(ContentBlock block)
+    {
+        if (OutsideJson.Clean(block.Json) is not { } json)
+        {
+            return null;
+        }
+
+        using var document = StrictJson.Parse(json);
+        return document.RootElement.TextOf("type") is not null ? new ContentBlock { Json = json, Data = block.Data } : null;
+    }
+
+    /// <summary>True when the block is a text and nothing else, as which it stands in a result's plain text too.</summary>
+    internal static bool IsPlainText(ContentBlock block)
+    {
+        using var document = StrictJson.Parse(block.Json);
+        return document.RootElement.TextOf("type") == "text" && document.RootElement.TextOf("text") is not null && document.RootElement.GetPropertyCount() == 2;
+    }
+
+    /// <summary>The text of a block or of its resource; null when it has none.</summary>
+    internal static string? TextOf(ContentBlock block)
+    {
+        using var document = StrictJson.Parse(block.Json);
+        return document.RootElement.TextOf("text") ?? (document.RootElement.TryGetProperty("resource", out var resource) ? resource.TextOf("text") : null);
+    }
+
+    /// <summary>What a block is, in a few words, for readers of plain text.</summary>
+    internal static string Name(ContentBlock block)
+    {
+        using var document = StrictJson.Parse(block.Json);
+        var root = document.RootElement;
+        var inner = root.TryGetProperty("resource", out var resource) ? resource : root;
+        var name = string.Join(' ', new[] { root.TextOf("type"), root.TextOf("name"), inner.TextOf("mimeType"), inner.TextOf("uri") }.OfType<string>());
+        return (name.Length <= MaxNamed ? name : string.Concat(name.AsSpan(0, MaxNamed), "…")) + (block.Data.IsEmpty ? "" : $", {block.Data.Length} bytes");
+    }
+
+    private static void Copy(JsonProperty member, bool isBinary, Utf8JsonWriter writer, ref ByteString data)
+    {
+        if (isBinary && member.Value.ValueKind == JsonValueKind.String && member.Value.TryGetBytesFromBase64(out var bytes) && bytes.Length > 0)
+        {
+            data = UnsafeByteOperations.UnsafeWrap(bytes);
+        }
+        else
+        {
+            member.WriteTo(writer);
+        }
+    }
+}

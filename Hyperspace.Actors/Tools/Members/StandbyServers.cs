@@ -1,0 +1,86 @@
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Mcp;
+
+namespace Hyperspace.Actors.Tools.Members;
+
+/// <summary>
+/// The MCP servers of a process that stands by: started when their first call comes, ended when none has come for <see cref="ToolLimits.StandbyServerIdle"/>.
+/// </summary>
+internal sealed class StandbyServers : IAsyncDisposable
+{
+    private static readonly TimeSpan Look = TimeSpan.FromMinutes(1);
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, (int Calls, long Since)> _uses = new(StringComparer.Ordinal);
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+
+    /// <param name="time">The clock.</param>
+    /// <param name="warn">Told why one can't be used, in a sentence without secrets.</param>
+    public StandbyServers(TimeProvider time, Action<string> warn)
+    {
+        (_time, All) = (time, new McpServers(time, warn));
+        _timer = time.CreateTimer(_ => EndUnused(), null, Look, Look);
+    }
+
+    /// <summary>The servers.</summary>
+    public McpServers All { get; }
+
+    /// <summary>Keeps a server until what this returns is disposed.</summary>
+    public Use Take(McpServerSpec spec)
+    {
+        lock (_gate)
+        {
+            _uses[spec.Key] = (_uses.GetValueOrDefault(spec.Key).Calls + 1, 0);
+            All.Add(spec);
+        }
+
+        return new Use(this, spec.Key);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _timer.DisposeAsync().ConfigureAwait(false);
+        await All.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private void EndUnused()
+    {
+        lock (_gate)
+        {
+            foreach (var (key, (calls, since)) in _uses.ToList())
+            {
+                if (calls == 0 && _time.GetElapsedTime(since) >= ToolLimits.StandbyServerIdle)
+                {
+                    _uses.Remove(key);
+                    _ = All.RemoveAsync(key);
+                }
+            }
+        }
+    }
+
+    /// <summary>A call that uses a server.</summary>
+    internal sealed class Use(StandbyServers servers, string key) : IDisposable
+    {
+        /// <summary>Whether the server runs; if not, it starts now, and nobody waits for it.</summary>
+        public bool IsReadyOrStarts()
+        {
+            var isReady = servers.All.IsConnected(key);
+            if (!isReady)
+            {
+                servers.All.Start(key);
+            }
+
+            return isReady;
+        }
+
+        /// <inheritdoc/>
+        public void Dispose()
+        {
+            lock (servers._gate)
+            {
+                servers._uses[key] = (servers._uses[key].Calls - 1, servers._time.GetTimestamp());
+            }
+        }
+    }
+}

@@ -1,0 +1,179 @@
+using System.Security.Cryptography;
+using System.Text;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.Registry;
+
+/// <summary>What a connected MCP server offered, as the registry decides on it.</summary>
+/// <param name="Spec">How it is reached.</param>
+/// <param name="ServerName">What it calls itself.</param>
+/// <param name="Listed">Its tools.</param>
+/// <param name="Wanted">Which of them; null for all.</param>
+/// <param name="Price">Price of each.</param>
+/// <param name="Capabilities">Tags of each.</param>
+internal sealed record AttachMcpServer(
+    McpServerSpec Spec,
+    string ServerName,
+    IReadOnlyList<McpTool> Listed,
+    IReadOnlyList<string>? Wanted,
+    Amount Price,
+    IReadOnlyList<string> Capabilities
+)
+{
+    /// <summary>Whether the server keeps nothing between calls, so that processes that stand by may run it, too.</summary>
+    public bool IsStateless { get; init; }
+
+    /// <inheritdoc cref="ToolCommands.Register.IsPriceOmitted"/>
+    public bool IsPriceOmitted { get; init; }
+}
+
+/// <summary>What a registered MCP server lists now.</summary>
+/// <param name="Key">The server.</param>
+/// <param name="Listed">Its tools.</param>
+internal sealed record FollowMcpServer(string Key, IReadOnlyCollection<McpTool> Listed);
+
+/// <summary>The tools of MCP servers: which of them are offered, and how that follows what the servers list.</summary>
+internal sealed partial record ToolRegistryState
+{
+    /// <summary>
+    /// Registers a server's tools as <c>{serverName}.{tool}</c>, each with the pin of what it says about itself now. Tools
+    /// of the same server that are not wanted any more are removed. A tool that can't be offered (a schema that is none) is
+    /// left out with its reason; when nothing else is there, that is the refusal.
+    /// </summary>
+    public ToolDecision Decide(AttachMcpServer command)
+    {
+        var key = command.Spec.Key;
+        if (command.Wanted?.FirstOrDefault(w => command.Listed.All(t => t.Name != w)) is { } absent)
+        {
+            return ToolDecision.Refused(
+                ErrorCodes.InvalidParams,
+                $"The MCP server has no tool '{absent}'; it has {string.Join(", ", command.Listed.Select(t => t.Name).Take(50))}."
+            );
+        }
+
+        if (command.IsPriceOmitted && GivenAway(Tools.Values.Concat(Withdrawn.Values).Where(tool => ServerOf(tool) == key)) is { } priced)
+        {
+            return priced;
+        }
+
+        var offer = new McpOffer(command.Price, command.Capabilities) { IsStateless = command.IsStateless };
+        var prefix = Servers.TryGetValue(key, out var known) ? known.Prefix : FreePrefix(command.ServerName);
+        var server = new McpServerAdded(command.Spec, prefix) { All = command.Wanted is null ? offer : null };
+        var (added, skipped) = Offer(server, offer, command.Listed.Where(t => command.Wanted?.Contains(t.Name) != false));
+        if (added.Count == 0)
+        {
+            return ToolDecision.Refused(
+                skipped.FirstOrDefault() ?? new Refusal(ErrorCodes.InvalidParams, "The MCP server lists no tools, so there is nothing to register.")
+            );
+        }
+
+        var names = added.ConvertAll(a => a.Tool.Definition.Name);
+        var removed = Tools.Where(t => ServerOf(t.Value) == key && !names.Contains(t.Key)).Select(t => new ToolRemoved(t.Key)).ToList();
+        var total = Tools.Count - removed.Count + names.Count(n => !Tools.ContainsKey(n));
+        return total > ToolLimits.Tools
+            ? ToolDecision.Refused(
+                ErrorCodes.TooLarge,
+                $"This peer would have {total} tools; at most {ToolLimits.Tools} fit. Name those that you want in tools[]."
+            )
+            : new ToolDecision([.. removed, server, .. added], names, null) { Skipped = skipped };
+    }
+
+    /// <summary>
+    /// Follows what a registered server lists: tools that are gone are withdrawn, and offered again when they are back as they were
+    /// approved; new ones are offered where all were wanted.
+    /// </summary>
+    public ToolDecision Decide(FollowMcpServer command)
+    {
+        if (!Servers.TryGetValue(command.Key, out var server))
+        {
+            return new ToolDecision([], [], null);
+        }
+
+        var listed = command.Listed.ToDictionary(t => t.Name);
+        var (events, blocked) = (new List<IToolRegistryEvent>(), new List<Refusal>());
+        foreach (var (name, tool) in Tools.Concat(Withdrawn).Where(t => ServerOf(t.Value) == command.Key))
+        {
+            var approved = McpToolConfiguration.Parse(tool.Provider.Configuration);
+            var now = listed.GetValueOrDefault(approved.Tool);
+            var isOffered = Tools.ContainsKey(name);
+            if (now is null || (isOffered && now.Pin == approved.Pin))
+            {
+                events.AddRange(now is null && isOffered ? [new ToolWithdrawn(name)] : []);
+            }
+            else if (now.ChangesSince(tool.Definition) is { } changes)
+            {
+                blocked.Add(
+                    new Refusal(ErrorCodes.BridgeFailed, $"The MCP server changed '{name}' after it was registered, so it is blocked. Changed: {changes}.")
+                );
+            }
+            else
+            {
+                // It is back, or its pin is an earlier build's, which was made in another way.
+                events.Add(new ToolAdded(tool with { Provider = tool.Provider with { Configuration = (approved with { Pin = now.Pin }).ToString() } }));
+            }
+        }
+
+        var (added, skipped) = server.All is { } offer ? Offer(server, offer, command.Listed.Where(t => IsNew(NameOf(server.Prefix, t.Name)))) : ([], []);
+        var back = events.OfType<ToolAdded>().Count(a => !Tools.ContainsKey(a.Tool.Definition.Name));
+        var left = ToolLimits.Tools - Tools.Count - back + events.OfType<ToolWithdrawn>().Count();
+        events.AddRange(added.Take(Math.Max(0, left)));
+        return new ToolDecision(events, [.. events.OfType<ToolAdded>().Select(a => a.Tool.Definition.Name)], null) { Skipped = [.. blocked, .. skipped] };
+    }
+
+    private bool IsNew(string name) => !Tools.ContainsKey(name) && !Withdrawn.ContainsKey(name) && !Unwanted.ContainsKey(name);
+
+    // What is remembered of a server's tools that are not offered ends with the next registration of it.
+    private ToolRegistryState WithoutTraces(string key) =>
+        this with
+        {
+            Withdrawn = Withdrawn.RemoveRange(Withdrawn.Where(t => ServerOf(t.Value) == key).Select(t => t.Key)),
+            Unwanted = Unwanted.RemoveRange(Unwanted.Where(u => u.Value == key).Select(u => u.Key)),
+        };
+
+    private static (List<ToolAdded> Added, List<Refusal> Skipped) Offer(McpServerAdded server, McpOffer offer, IEnumerable<McpTool> tools)
+    {
+        var (added, skipped) = (new List<ToolAdded>(), new List<Refusal>());
+        foreach (var tool in tools.OrderBy(t => t.Name, StringComparer.Ordinal))
+        {
+            var (definition, refusal) = tool.Unusable is { } reason
+                ? (null, new Refusal(ErrorCodes.InvalidParams, $"The bridge can't run it: {reason}."))
+                : ToolRules.Normalise(
+                    new ToolDefinition(NameOf(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price),
+                    checksItself: true
+                );
+            if (definition is null)
+            {
+                skipped.Add(new Refusal(refusal!.Code, $"The MCP server's tool '{tool.Name}' is not offered. {refusal.Message}"));
+                continue;
+            }
+
+            var configuration = new McpToolConfiguration(server.Spec.Key, tool.Name, tool.Pin) { IsStateless = offer.IsStateless };
+            added.Add(new ToolAdded(new RegisteredTool(definition, new ToolProvider(McpRunner.TypeName, configuration.ToString()))));
+        }
+
+        return (added, skipped);
+    }
+
+    // Names of models' tool lists end at 128 characters; a cut name keeps a hash so that two long ones stay apart.
+    private static string NameOf(string prefix, string tool)
+    {
+        var name = $"{prefix}.{ToolRules.Sanitise(tool)}";
+        var exact = name.Length <= ToolRules.MaxName && ToolRules.IsName(tool);
+        return exact
+            ? name
+            : $"{name[..Math.Min(name.Length, ToolRules.MaxName - 9)]}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool)))[..8]}";
+    }
+
+    private string FreePrefix(string serverName)
+    {
+        var wanted = ToolRules.Sanitise(serverName.Contains('/', StringComparison.Ordinal) ? serverName[(serverName.LastIndexOf('/') + 1)..] : serverName);
+        wanted = wanted.Length > 48 ? wanted[..48] : wanted;
+        var candidates = Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? wanted : $"{wanted}-{i}");
+        return candidates.First(p => Servers.Values.All(s => s.Prefix != p) && !Tools.Keys.Any(t => t.StartsWith(p + ".", StringComparison.Ordinal)));
+    }
+}

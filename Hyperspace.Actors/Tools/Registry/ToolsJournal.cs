@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Journal;
+using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.Registry;
+
+/// <summary>How the registry's events and snapshots are written.</summary>
+internal static class ToolsJournal
+{
+    public static JournalFormat Format { get; } =
+        new JournalFormat()
+            .Map<ToolAdded, ToolEntry>("tool-added:1", e => ToEntry(e.Tool), m => new ToolAdded(FromEntry(m)))
+            .Map<ToolRemoved, ToolRemovedEntry>("tool-removed:1", e => new ToolRemovedEntry { Name = e.Name }, m => new ToolRemoved(m.Name))
+            .Map<ToolWithdrawn, ToolWithdrawnEntry>("tool-withdrawn:1", e => new ToolWithdrawnEntry { Name = e.Name }, m => new ToolWithdrawn(m.Name))
+            .Map<McpServerAdded, McpServerEntry>("mcp-server-added:1", ToEntry, FromEntry)
+            .Map<McpServerRemoved, McpServerRemovedEntry>(
+                "mcp-server-removed:1",
+                e => new McpServerRemovedEntry { Key = e.Key },
+                m => new McpServerRemoved(m.Key)
+            )
+            .Map<CapabilityDescribed, DescribedEntry>("capability-described:1", e => ToEntry(e.Capability), m => new CapabilityDescribed(FromEntry(m)))
+            .Map<CapabilityWithdrawn, WithdrawnEntry>("capability-withdrawn:1", e => new WithdrawnEntry { Path = e.Path }, m => new CapabilityWithdrawn(m.Path))
+            .Map<ToolRegistryState, RegistrySnapshot>("tool-registry:1", ToSnapshot, FromSnapshot);
+
+    private static RegistrySnapshot ToSnapshot(ToolRegistryState state) =>
+        new()
+        {
+            Tools = { state.Tools.Values.Select(ToEntry) },
+            Servers = { state.Servers.Values.Select(ToEntry) },
+            Described = { state.Described.Values.Select(ToEntry) },
+            Withdrawn = { state.Withdrawn.Values.Select(ToEntry) },
+            Unwanted = { state.Unwanted },
+        };
+
+    private static ToolRegistryState FromSnapshot(RegistrySnapshot snapshot)
+    {
+        IEnumerable<IToolRegistryEvent> events =
+        [
+            .. snapshot.Servers.Select(FromEntry),
+            .. snapshot.Tools.Select(t => new ToolAdded(FromEntry(t))),
+            .. snapshot.Described.Select(d => new CapabilityDescribed(FromEntry(d))),
+        ];
+        var state = events.Aggregate(ToolRegistryState.Empty, (state, happened) => state.Apply(happened));
+        return state with
+        {
+            Withdrawn = state.Withdrawn.AddRange(snapshot.Withdrawn.Select(FromEntry).Select(t => KeyValuePair.Create(t.Definition.Name, t))),
+            Unwanted = state.Unwanted.AddRange(snapshot.Unwanted),
+        };
+    }
+
+    private static ToolEntry ToEntry(RegisteredTool tool) =>
+        new()
+        {
+            Name = tool.Definition.Name,
+            Description = tool.Definition.Description,
+            Capabilities = { tool.Definition.Capabilities },
+            InputSchema = tool.Definition.InputSchema,
+            PriceMicro = tool.Definition.Price.MicroUnits,
+            Currency = tool.Definition.Price.Currency.Code,
+            PerTokens = (uint)tool.Definition.PerTokens,
+            ProviderType = tool.Provider.Type,
+            ProviderConfiguration = tool.Provider.Configuration,
+            AgentCard = tool.Definition.Card?.Json ?? "",
+        };
+
+    private static RegisteredTool FromEntry(ToolEntry entry) =>
+        new(
+            new ToolDefinition(
+                entry.Name,
+                entry.Description,
+                [.. entry.Capabilities],
+                entry.InputSchema,
+                new Amount(entry.PriceMicro, Currency.Parse(entry.Currency)),
+                (int)entry.PerTokens
+            )
+            {
+                Card = entry.AgentCard.Length > 0 ? AnnouncedCard.Of(entry.AgentCard) : null,
+            },
+            new ToolProvider(entry.ProviderType, entry.ProviderConfiguration)
+        );
+
+    private static DescribedEntry ToEntry(DescribedCapability described) =>
+        new()
+        {
+            Type = described.Type,
+            Name = described.Name,
+            Description = described.Description,
+            Tags = { described.Tags },
+        };
+
+    private static DescribedCapability FromEntry(DescribedEntry entry) => new(entry.Type, entry.Name, entry.Description, [.. entry.Tags]);
+
+    private static McpServerEntry ToEntry(McpServerAdded server) =>
+        new()
+        {
+            Url = server.Spec.Url,
+            Args = { server.Spec.Args },
+            Env = { server.Spec.Env.ToDictionary() },
+            Prefix = server.Prefix,
+            Headers = { server.Spec.Headers.ToDictionary() },
+            All = server.All is not { } all
+                ? null
+                : new McpOfferEntry
+                {
+                    PriceMicro = all.Price.MicroUnits,
+                    Currency = all.Price.Currency.Code,
+                    Capabilities = { all.Capabilities },
+                    IsStateless = all.IsStateless,
+                },
+        };
+
+    private static McpServerAdded FromEntry(McpServerEntry entry) =>
+        new(new McpServerSpec(entry.Url, [.. entry.Args], entry.Env.ToImmutableDictionary()) { Headers = entry.Headers.ToImmutableDictionary() }, entry.Prefix)
+        {
+            All = entry.All is not { } all
+                ? null
+                : new McpOffer(new Amount(all.PriceMicro, Currency.Parse(all.Currency)), [.. all.Capabilities]) { IsStateless = all.IsStateless },
+        };
+}

@@ -1,0 +1,121 @@
+using Akka.Actor;
+using Akka.Cluster.Sharding;
+using Akka.Hosting;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.State;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Hyperspace.Host.Api.Health;
+
+/// <summary>The parts of a peer that are looked at, and how.</summary>
+internal static class HealthChecks
+{
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LockTimeout = CheckTimeout / 2;
+
+    /// <summary>Parts that are asked, by the names that people read.</summary>
+    public static IReadOnlyDictionary<string, Type> Parts { get; } =
+        new Dictionary<string, Type>
+        {
+            ["sessions"] = typeof(ActorKeys.Sessions),
+            ["tools"] = typeof(ActorKeys.Tools),
+            ["channels"] = typeof(ActorKeys.Channels),
+            ["ledger"] = typeof(ActorKeys.Ledger),
+            ["charges"] = typeof(ActorKeys.ChargedPayers),
+            ["fetches"] = typeof(ActorKeys.Fetches),
+            ["transactions"] = typeof(ActorKeys.Chain),
+            ["transfers"] = typeof(ActorKeys.Transfers),
+            ["reputation"] = typeof(ActorKeys.Reputation),
+            ["learning"] = typeof(ActorKeys.Learning),
+            ["matrix"] = typeof(ActorKeys.Matrix),
+            ["memory"] = typeof(ActorKeys.Memory),
+            ["vnodes"] = typeof(ActorKeys.MemoryHolder),
+            ["tasks"] = typeof(ActorKeys.Tasks),
+            ["workers"] = typeof(ActorKeys.Workers),
+            ["connections"] = typeof(ActorKeys.Connections),
+            ["gossip"] = typeof(ActorKeys.Gossip),
+            ["dht"] = typeof(ActorKeys.Dht),
+        };
+
+    /// <summary>Adds <see cref="PeerHealth"/> and what it looks at.</summary>
+    public static IServiceCollection AddPeerHealth(this IServiceCollection services, PeerOptions options)
+    {
+        services.AddSingleton<PeerHealth>();
+        services.TryAddSingleton<FreeSpace>(DirectoryFindings.FreeOf);
+        var checks = services
+            .AddHealthChecks()
+            .Add(Check("disk", (s, _) => Task.FromResult(DiskOf(s.GetRequiredService<FreeSpace>()(options.DataDirectory)))))
+            .Add(Check("journal", (_, stop) => JournalAsync(options, Journals.Default, stop)))
+            .Add(Check("payments", (_, stop) => JournalAsync(options, Journals.Payments, stop)));
+        foreach (var (name, key) in Parts)
+        {
+            checks.Add(Part(name, key, options));
+        }
+
+        return services;
+    }
+
+    private static HealthCheckRegistration Check(string name, Func<IServiceProvider, CancellationToken, Task<HealthCheckResult>> look) =>
+        new(name, services => new Look(stop => look(services, stop)), HealthStatus.Unhealthy, tags: null, CheckTimeout);
+
+    /// <summary>A part that answers, whatever it says, works; unless it refuses because of its journal.</summary>
+    private static HealthCheckRegistration Part(string name, Type key, PeerOptions options) => Check(name, async (services, stop) =>
+        {
+            if (!services.GetRequiredService<IReadOnlyActorRegistry>().TryGet(key, out var part))
+            {
+                return HealthCheckResult.Unhealthy("It was not started.");
+            }
+
+            // Of sessions there are many: one that was never begun answers as well. In a cluster it may be at a member, without which the peer works.
+            object question =
+                key != typeof(ActorKeys.Sessions) ? new CheckPart()
+                : options.Cluster is null ? new SessionCommands.Get(new SessionId("health"))
+                : GetCurrentRegions.Instance;
+            return await part.Ask<object>(question, Timeout.InfiniteTimeSpan, stop) switch
+            {
+                PartChecked { Problem: { } problem } => HealthCheckResult.Degraded(problem),
+                Refusal { Code: not ErrorCodes.SessionNotFound } refusal => HealthCheckResult.Unhealthy(refusal.Message),
+                _ => HealthCheckResult.Healthy(),
+            };
+        });
+
+    private static async Task<HealthCheckResult> JournalAsync(PeerOptions options, string journal, CancellationToken stop)
+    {
+        try
+        {
+            return await Task.Run(() => JournalAccess.WhyNotWritable(options, journal), stop).WaitAsync(LockTimeout, stop) is { } reason
+                ? HealthCheckResult.Unhealthy($"It cannot be written: {reason}")
+                : HealthCheckResult.Healthy();
+        }
+        catch (TimeoutException)
+        {
+            return HealthCheckResult.Unhealthy("It cannot be written: another program has it locked, or the disk does not answer.");
+        }
+    }
+
+    private static HealthCheckResult DiskOf(long free) =>
+        free < DirectoryFindings.LeastFreeBytes
+            ? HealthCheckResult.Unhealthy($"The disk of the data directory has {free / 1024 / 1024} MiB left.")
+            : HealthCheckResult.Healthy();
+
+    private sealed class Look(Func<CancellationToken, Task<HealthCheckResult>> look) : IHealthCheck
+    {
+        public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+        {
+            try
+            {
+                return await look(cancellationToken);
+            }
+            catch (OperationCanceledException)
+            {
+                return HealthCheckResult.Unhealthy($"It gives no answer within {CheckTimeout.TotalSeconds:0} s.");
+            }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Hyperspace.Client.Api;
+using Hyperspace.Libp2p.Multiformats;
+
+namespace Hyperspace.Host.Api.Health;
+
+/// <summary>Whether a peer that does not run could listen where it should.</summary>
+internal static class PortFindings
+{
+    private const string Listening = "0A";
+
+    /// <summary>The API's port; null when it is free.</summary>
+    public static Finding? Api(int port) =>
+        port == 0 || WhyNot(IPAddress.Loopback, port) is not { } why
+            ? null
+            : Findings.Broken(
+                "ports",
+                $"The API's port {port} cannot be used: {why.Problem}.",
+                $"{why.Remedy} the peer with another --api-port; 0 picks a free one."
+            );
+
+    /// <summary>An address that other peers are to find it at; null when it is free, or no TCP port of this machine.</summary>
+    public static Finding? Listen(Multiaddr address) =>
+        (address.ValueOf("ip4") ?? address.ValueOf("ip6")) is { } ip
+        && int.TryParse(address.ValueOf("tcp"), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+        && port != 0
+        && WhyNot(IPAddress.Parse(ip), port) is { } why
+            ? Findings.Broken("ports", $"The peer cannot listen on {address}: {why.Problem}.", $"{why.Remedy} the peer with another --listen.")
+            : null;
+
+    private static (string Problem, string Remedy)? WhyNot(IPAddress address, int port)
+    {
+        try
+        {
+            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            socket.Bind(new IPEndPoint(address, port));
+            socket.Listen(1);
+            return null;
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            return (WhoHas(port) is { } program ? $"{program} has it" : "another program has it", "End that program, or start");
+        }
+        catch (SocketException e)
+        {
+            return (e.Message, "Start");
+        }
+    }
+
+    /// <summary>The program that listens on a port, where the system tells (Linux, for one's own processes).</summary>
+    internal static string? WhoHas(int port)
+    {
+        var sockets = ((string[])["/proc/net/tcp", "/proc/net/tcp6"])
+            .Where(File.Exists)
+            .SelectMany(File.ReadLines)
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Where(columns => columns is [_, var local, _, Listening, ..] && local.EndsWith($":{port:X4}", StringComparison.Ordinal))
+            .Select(columns => $"socket:[{columns[9]}]")
+            .ToHashSet(StringComparer.Ordinal);
+        return sockets.Count == 0
+            ? null
+            : Directory
+                .EnumerateDirectories("/proc")
+                .Where(process => int.TryParse(Path.GetFileName(process), NumberStyles.None, CultureInfo.InvariantCulture, out _))
+                .Where(process => Handles(process).Any(sockets.Contains))
+                .Select(process => $"'{File.ReadAllText(Path.Combine(process, "comm")).Trim()}' (process {Path.GetFileName(process)})")
+                .FirstOrDefault();
+    }
+
+    private static IEnumerable<string> Handles(string process)
+    {
+        try
+        {
+            return [.. new DirectoryInfo(Path.Combine(process, "fd")).EnumerateFileSystemInfos().Select(handle => handle.LinkTarget).OfType<string>()];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // It has ended, or is somebody else's.
+            return [];
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using System.Security.Cryptography;
+using System.Text;
+using Hyperspace.Client;
+
+namespace Hyperspace.Host.Api.JsonRpc;
+
+/// <summary>The bearer token of the local API, in a file that only its owner reads.</summary>
+internal sealed class ApiToken
+{
+    private readonly byte[] _hash;
+
+    private ApiToken(string token) => _hash = Hash(token);
+
+    /// <summary>Reads the token of a data directory, making one at the first start.</summary>
+    public static ApiToken LoadOrCreate(string dataDirectory)
+    {
+        var path = Path.Combine(dataDirectory, PeerLocation.TokenFileName);
+        if (!File.Exists(path))
+        {
+            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+            if (!OperatingSystem.IsWindows())
+            {
+                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            }
+
+            using var file = new StreamWriter(path, Encoding.ASCII, options);
+            file.Write(Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(32)));
+        }
+
+        var token = File.ReadAllText(path).Trim();
+        return token.Length >= 32 ? new ApiToken(token) : throw new InvalidDataException($"{path} holds no token; delete it and start again to get a new one.");
+    }
+
+    /// <summary>Compares in constant time.</summary>
+    public bool Matches(string? token) => token is not null && CryptographicOperations.FixedTimeEquals(Hash(token), _hash);
+
+    /// <summary>A secret for another purpose, which is a new one when the token is.</summary>
+    public byte[] KeyFor(string purpose) => HMACSHA256.HashData(_hash, Encoding.UTF8.GetBytes(purpose));
+
+    private static byte[] Hash(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
+}

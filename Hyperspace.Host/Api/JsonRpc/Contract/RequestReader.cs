@@ -1,0 +1,206 @@
+using System.Globalization;
+using System.Text.Json;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Host.Api.JsonRpc.Contract;
+
+/// <summary>
+/// Reads a request record out of by-name parameters. Whatever does not fit is a <see cref="JsonRpcException"/> that names the member and what it
+/// should be; so is a name that the record does not have, at any depth.
+/// </summary>
+internal static class RequestReader
+{
+    /// <summary>What any call may have beside its parameters, as in MCP: of it only the <c>traceparent</c> is read.</summary>
+    public const string Meta = "_meta";
+
+    private const int DefaultMaxText = 64 * 1024;
+    private const int DefaultMaxItemText = 4096;
+    private const int DefaultMaxItems = 256;
+
+    /// <summary>The request.</summary>
+    /// <param name="record">What it is.</param>
+    /// <param name="json">An object, or nothing.</param>
+    /// <param name="path">Where it lies in the parameters; empty for themselves.</param>
+    /// <exception cref="JsonRpcException">It does not fit.</exception>
+    public static object Read(ApiRecord record, JsonElement json, string path = "")
+    {
+        var prefix = path.Length == 0 ? "" : path + ".";
+        var given = new JsonElement[record.Members.Count];
+        if (json.ValueKind == JsonValueKind.Object)
+        {
+            foreach (var parameter in json.EnumerateObject())
+            {
+                var name = parameter.Name;
+                if (record.TryFind(name, out var place))
+                {
+                    given[place] = parameter.Value;
+                }
+                else if (!record.TakenBack.Contains(name) && (path.Length > 0 || name != Meta))
+                {
+                    throw JsonRpcException.BadParams(KnownNames.Refuse([name], [.. record.Members.Select(m => m.Name)], "parameter", prefix)!);
+                }
+            }
+        }
+
+        var values = new object?[record.Members.Count];
+        for (var i = 0; i < values.Length; i++)
+        {
+            var member = record.Members[i];
+            values[i] =
+                given[i] is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value ? Value(member, member.Type, value, prefix + member.Name)
+                : member.IsRequired ? throw JsonRpcException.BadParams($"'{prefix}{member.Name}' is missing; give {Expected(member, member.Type)}.")
+                : member.Default;
+        }
+
+        return record.Create(values);
+    }
+
+    private static object Value(ApiMember member, Type type, JsonElement value, string path) =>
+        type switch
+        {
+            _ when type == typeof(string) => Text(member, value, path, member.MaxLength ?? DefaultMaxText),
+            _ when type == typeof(bool) && value.ValueKind is JsonValueKind.True or JsonValueKind.False => value.GetBoolean(),
+            _ when type == typeof(int) && WholeOf(value) is { } number && IsAllowed(member, number) => number,
+            _ when type == typeof(double) && value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var number) && IsAllowed(member, number) =>
+                number,
+            _ when type == typeof(decimal) => AmountOf(member, value, path),
+            _ when type == typeof(DateTimeOffset) && value.ValueKind == JsonValueKind.String && value.TryGetDateTimeOffset(out var time) => time,
+            _ when type == typeof(byte[]) && value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out var bytes) => Within(
+                bytes,
+                bytes.Length,
+                "bytes",
+                member.MaxLength,
+                path
+            ),
+            _ when type == typeof(JsonElement) => Json(member, value, path),
+            _ when ItemsOf(type) is { } item => List(member, item, value, path),
+            _ when type == typeof(IReadOnlyDictionary<string, string>) => Map(member, value, path),
+            _ when ApiRecord.Is(type) && value.ValueKind == JsonValueKind.Object => Read(ApiRecord.Of(type), value, path),
+            _ => throw Wrong(member, type, path),
+        };
+
+    private static string Text(ApiMember member, JsonElement value, string path, int most)
+    {
+        if (value.ValueKind != JsonValueKind.String)
+        {
+            throw Wrong(member, typeof(string), path);
+        }
+
+        var text = value.GetString()!;
+        Within(text, text.Length, "characters", most, path);
+        return text.Length >= member.MinLength && IsAllowed(member, text) && member.Pattern?.IsValid(text) != false
+            ? text
+            : throw Wrong(member, typeof(string), path);
+    }
+
+    private static object Json(ApiMember member, JsonElement value, string path)
+    {
+        if (member.IsObject && value.ValueKind != JsonValueKind.Object)
+        {
+            throw Wrong(member, typeof(JsonElement), path);
+        }
+
+        return Within(
+            value,
+            value.ValueKind == JsonValueKind.String ? value.GetString()!.Length : value.GetRawText().Length,
+            "characters",
+            member.MaxLength ?? DefaultMaxText,
+            path
+        );
+    }
+
+    private static object List(ApiMember member, Type item, JsonElement value, string path)
+    {
+        if (value.ValueKind != JsonValueKind.Array)
+        {
+            throw Wrong(member, member.Type, path);
+        }
+
+        Within(value, value.GetArrayLength(), "items", member.MaxLength ?? DefaultMaxItems, path);
+        var items = Array.CreateInstance(item, value.GetArrayLength());
+        var i = 0;
+        foreach (var element in value.EnumerateArray())
+        {
+            var at = $"{path}[{i}]";
+            items.SetValue(
+                item == typeof(string) ? Text(member, element, at, member.MaxItemLength ?? DefaultMaxItemText) : Value(member, item, element, at),
+                i++
+            );
+        }
+
+        return items;
+    }
+
+    private static Dictionary<string, string> Map(ApiMember member, JsonElement value, string path)
+    {
+        if (value.ValueKind != JsonValueKind.Object)
+        {
+            throw Wrong(member, member.Type, path);
+        }
+
+        var map = value
+            .EnumerateObject()
+            .ToDictionary(p => p.Name, p => Text(member, p.Value, $"{path}.{p.Name}", member.MaxItemLength ?? DefaultMaxText), StringComparer.Ordinal);
+        return Within(map, map.Count, "entries", member.MaxLength ?? DefaultMaxItems, path);
+    }
+
+    /// <summary>An amount: a JSON number or a decimal string. What is wrong with one is the same in every currency.</summary>
+    private static object AmountOf(ApiMember member, JsonElement value, string path)
+    {
+        var (amount, error) = (default(Amount), "");
+        var isAmount = value.ValueKind switch
+        {
+            JsonValueKind.Number => Amount.TryParseJsonNumber(value.GetRawText(), Currency.Usdc, out amount, out error),
+            JsonValueKind.String => Amount.TryParse(value.GetString(), Currency.Usdc, out amount, out error),
+            _ => throw Wrong(member, typeof(decimal), path),
+        };
+        return isAmount ? amount.ToDecimal() : throw JsonRpcException.Refused(new Refusal(ErrorCodes.InvalidAmount, $"'{path}': {error}"));
+    }
+
+    /// <summary>A whole number, also when it is written as 2.0, as JSON Schema has it.</summary>
+    private static int? WholeOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Number
+        && value.TryGetDouble(out var number)
+        && number is >= int.MinValue and <= int.MaxValue
+        && Math.Truncate(number) == number
+            ? (int)number
+            : null;
+
+    private static bool IsAllowed(ApiMember member, object value) =>
+        (member.Allowed is null || member.Allowed.Contains(value)) && member.Range?.IsValid(value) != false;
+
+    private static T Within<T>(T value, int count, string what, int? most, string path) =>
+        count <= most ? value : throw JsonRpcException.BadParams($"'{path}' has {count} {what}; at most {most} are taken.");
+
+    private static JsonRpcException Wrong(ApiMember member, Type type, string path) =>
+        JsonRpcException.BadParams($"'{path}' must be {Expected(member, type)}.{(member.Allowed is null ? "" : " " + member.Description)}");
+
+    /// <summary>What a value should be, as the end of a sentence.</summary>
+    private static string Expected(ApiMember member, Type type) =>
+        type switch
+        {
+            _ when member.Allowed is { } allowed => string.Join(
+                " or ",
+                allowed.Select(a => a is string ? $"\"{a}\"" : Convert.ToString(a, CultureInfo.InvariantCulture))
+            ),
+            _ when member.Pattern is { } pattern => pattern.FormatErrorMessage(member.Name),
+            _ when type == typeof(string) => member.MinLength > 0 ? $"a string of {member.MinLength} to {member.MaxLength} characters" : "a string",
+            _ when type == typeof(bool) => "true or false",
+            _ when type == typeof(int) => "a whole number" + Span(member),
+            _ when type == typeof(double) => "a number" + Span(member),
+            _ when type == typeof(decimal) => "an amount: a number or a decimal string",
+            _ when type == typeof(byte[]) => "base64 text",
+            _ when type == typeof(DateTimeOffset) => "a time, as 2026-12-31T23:59:59Z",
+            _ when type == typeof(JsonElement) => member.IsObject ? "an object" : "JSON",
+            _ when ItemsOf(type) is { } item => item == typeof(string) ? "an array of strings" : "an array of objects",
+            _ => "an object",
+        };
+
+    private static string Span(ApiMember member) =>
+        member.Range is { } range ? string.Create(CultureInfo.InvariantCulture, $" from {range.Minimum} to {range.Maximum}") : "";
+
+    /// <summary>What a list is of; null when it is none.</summary>
+    private static Type? ItemsOf(Type type) =>
+        type.IsGenericType && type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>) ? type.GetGenericArguments()[0] : null;
+}

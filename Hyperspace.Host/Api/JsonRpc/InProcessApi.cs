@@ -1,0 +1,30 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+
+namespace Hyperspace.Host.Api.JsonRpc;
+
+/// <summary>The local API for what runs in the peer's own process: the same methods and checks, without a socket.</summary>
+internal sealed class InProcessApi(JsonRpcDispatcher dispatcher) : IHyperspaceApi
+{
+    private static readonly JsonSerializerOptions Requests = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+
+    private readonly Dictionary<Type, ApiMethod> _methods = dispatcher.Methods.ToDictionary(m => m.Request.Type);
+
+    /// <inheritdoc/>
+    public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default)
+    {
+        var type = request.GetType();
+        try
+        {
+            var result = await _methods[type].CallAsync(JsonSerializer.SerializeToElement(request, type, Requests), null, cancellationToken);
+            return JsonSerializer.Deserialize<TResult>(result, ApiJson.Options)!;
+        }
+        catch (JsonRpcException e)
+        {
+            throw new HyperspaceException(e.Message, e.StableCode, e);
+        }
+    }
+}

@@ -1,0 +1,192 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Telemetry;
+using Hyperspace.Libp2p;
+using Microsoft.Extensions.Logging;
+using TraceActivity = System.Diagnostics.Activity;
+
+namespace Hyperspace.Host.Api.JsonRpc;
+
+/// <summary>
+/// JSON-RPC 2.0 (jsonrpc.org/specification) over any text: single calls, notifications and batches, by-name
+/// parameters. Decides nothing about transport, authentication or what the methods do.
+/// </summary>
+internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, ILogger<JsonRpcDispatcher> logger)
+{
+    private const int MaxDepth = 64;
+    private const int MaxNameShown = 128;
+    private static readonly JsonDocumentOptions ReadOptions = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
+
+    private readonly Dictionary<string, ApiMethod> _methods = methods.ToDictionary(m => m.Name, StringComparer.Ordinal);
+
+    public IReadOnlyCollection<ApiMethod> Methods => _methods.Values;
+
+    /// <summary>Answers a request text with one line of JSON in UTF-8; null when there is nothing to answer (notifications only).</summary>
+    public async Task<byte[]?> DispatchAsync(ReadOnlyMemory<byte> utf8, INotifications? client, CancellationToken cancellationToken)
+    {
+        JsonDocument document;
+        try
+        {
+            document = StrictJson.Parse(utf8, ReadOptions);
+        }
+        catch (JsonException)
+        {
+            return ErrorReply(
+                null,
+                new JsonRpcException(
+                    JsonRpcException.ParseError,
+                    $"The body is not JSON in UTF-8, nested at most {MaxDepth} deep and with no name twice in an object; send a JSON-RPC 2.0 request object."
+                )
+            );
+        }
+
+        using (document)
+        {
+            var root = document.RootElement;
+            if (root.ValueKind != JsonValueKind.Array)
+            {
+                return await CallAsync(root, client, cancellationToken);
+            }
+
+            var count = root.GetArrayLength();
+            if (count is 0 or > ApiLimits.BatchCalls)
+            {
+                return ErrorReply(null, new JsonRpcException(JsonRpcException.InvalidRequest, $"A batch has 1 to {ApiLimits.BatchCalls} calls, not {count}."));
+            }
+
+            var replies = await Task.WhenAll(root.EnumerateArray().Select(call => CallAsync(call, client, cancellationToken)).ToList());
+            return BatchReply(replies.OfType<byte[]>());
+        }
+    }
+
+    private static byte[]? BatchReply(IEnumerable<byte[]> replies)
+    {
+        var text = new List<byte>();
+        foreach (var reply in replies)
+        {
+            text.AddRange(text.Count == 0 ? "["u8 : ","u8);
+            text.AddRange(reply);
+        }
+
+        return text.Count == 0 ? null : [.. text, (byte)']'];
+    }
+
+    private static byte[] ErrorReply(JsonElement? id, JsonRpcException error) =>
+        Reply("error"u8, JsonSerializer.SerializeToUtf8Bytes(error.ToJson(), JsonText.Plain), id);
+
+    private static byte[] Reply(ReadOnlySpan<byte> member, byte[] json, JsonElement? id)
+    {
+        var named = id is { } given ? JsonMarshal.GetRawUtf8Value(given) : "null"u8;
+        return [.. "{\"jsonrpc\":\"2.0\",\""u8, .. member, .. "\":"u8, .. json, .. ",\"id\":"u8, .. named, .. "}"u8];
+    }
+
+    private async Task<byte[]?> CallAsync(JsonElement call, INotifications? client, CancellationToken cancellationToken)
+    {
+        var isNotification = call.ValueKind == JsonValueKind.Object && !call.TryGetProperty("id", out _);
+        JsonElement? id = null;
+        try
+        {
+            id = IdOf(call);
+            var (method, parameters) = Read(call);
+            Name(TraceActivity.Current, method.Name);
+            using var trace = Continue(parameters, method.Name);
+            var result = await method.CallAsync(parameters, client, cancellationToken);
+            return isNotification ? null : Reply("result"u8, result, id);
+        }
+        catch (JsonRpcException e)
+        {
+            return isNotification && e.Code != JsonRpcException.InvalidRequest ? null : ErrorReply(id, e);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            throw;
+        }
+        catch (Exception e)
+        {
+            // The surface's last resort: a defect is logged whole and told without its inside.
+            LogDefect(e);
+            return isNotification
+                ? null
+                : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, "The peer failed on this call; its log says more.", ErrorCodes.Internal));
+        }
+    }
+
+    /// <summary>All calls are requests to one address: their traces are told apart by the method.</summary>
+    private static void Name(TraceActivity? request, string method)
+    {
+        if (request is { IsAllDataRequested: true, Source.Name: RequestTraces.Name })
+        {
+            request.DisplayName = method;
+            request.SetTag("rpc.system.name", "jsonrpc").SetTag("rpc.method", method);
+        }
+    }
+
+    /// <summary>
+    /// Goes on with the trace in a call's <c>_meta</c>, as MCP has it. A WebSocket is open for days and many traces, so its own request's
+    /// <c>traceparent</c> says nothing of a call.
+    /// </summary>
+    private static TraceActivity? Continue(JsonElement parameters, string method)
+    {
+        var trace = parameters.Member(RequestReader.Meta) is { ValueKind: JsonValueKind.Object } meta
+            ? TraceContext.Continue(meta.Text(TraceContext.Field), method)
+            : null;
+        return trace?.SetTag("rpc.system.name", "jsonrpc").SetTag("rpc.method", method);
+    }
+
+    private static JsonElement? IdOf(JsonElement call)
+    {
+        if (call.ValueKind != JsonValueKind.Object || !call.TryGetProperty("id", out var id))
+        {
+            return null;
+        }
+
+        return id.ValueKind is JsonValueKind.String or JsonValueKind.Number or JsonValueKind.Null
+            ? id
+            : throw new JsonRpcException(JsonRpcException.InvalidRequest, "'id' must be a string or a number.");
+    }
+
+    private (ApiMethod Method, JsonElement Parameters) Read(JsonElement call)
+    {
+        if (
+            call.ValueKind != JsonValueKind.Object
+            || !call.TryGetProperty("jsonrpc", out var version)
+            || version.ValueKind != JsonValueKind.String
+            || version.GetString() != "2.0"
+            || !call.TryGetProperty("method", out var name)
+            || name.ValueKind != JsonValueKind.String
+        )
+        {
+            throw new JsonRpcException(JsonRpcException.InvalidRequest, "A call is an object with \"jsonrpc\":\"2.0\" and a string \"method\".");
+        }
+
+        var text = name.GetString()!;
+        if (!_methods.TryGetValue(text, out var method))
+        {
+            throw new JsonRpcException(
+                JsonRpcException.MethodNotFound,
+                $"There is no method '{(text.Length <= MaxNameShown ? text : "…")}'; rpc.discover lists them."
+            );
+        }
+
+        if (!call.TryGetProperty("params", out var parameters) && call.EnumerateObject().Select(p => p.Name).FirstOrDefault(IsMeantAsParams) is { } misspelled)
+        {
+            throw new JsonRpcException(JsonRpcException.InvalidRequest, KnownNames.Refuse([misspelled], ["params"], "member")!);
+        }
+
+        return
+            parameters.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null or JsonValueKind.Object
+            || (parameters.ValueKind == JsonValueKind.Array && parameters.GetArrayLength() == 0)
+            ? (method, parameters)
+            : throw JsonRpcException.BadParams("Parameters are given by name: \"params\" is an object.");
+    }
+
+    // JSON-RPC doesn't forbid further members; but with this one the method would be called as if nothing had been said.
+    private static bool IsMeantAsParams(string member) => member is not ("jsonrpc" or "method" or "id") && KnownNames.Nearest(member, ["params"]) is not null;
+
+    [LoggerMessage(EventId = 4001, Level = LogLevel.Error, Message = "A method of the local API failed.")]
+    private partial void LogDefect(Exception exception);
+}

@@ -1,0 +1,28 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.JsonRpc;
+
+/// <summary>Notifications as JSON-RPC has them.</summary>
+internal static class NotificationText
+{
+    private static readonly ConcurrentDictionary<Type, string> Methods = new();
+
+    /// <summary>The notification in UTF-8.</summary>
+    /// <param name="notification">A record of the contract with a <see cref="NotificationAttribute"/>.</param>
+    public static byte[] Of(object notification) =>
+        JsonSerializer.SerializeToUtf8Bytes(
+            new Notification(
+                "2.0",
+                Methods.GetOrAdd(notification.GetType(), static type => type.GetCustomAttribute<NotificationAttribute>()!.Name),
+                notification
+            ),
+            ApiJson.Options
+        );
+
+    private sealed record Notification([property: JsonPropertyName("jsonrpc")] string Version, string Method, object Params);
+}

@@ -1,0 +1,90 @@
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Api.JsonRpc;
+
+/// <summary>The methods as an OpenRPC document (open-rpc.org), whose schemas are made from the records that are served.</summary>
+internal static class OpenRpc
+{
+    private static readonly JsonSerializerOptions Indented = new(JsonText.Plain) { WriteIndented = true, NewLine = "\n" };
+
+    /// <summary>The document as the text of <c>sdk/openrpc.json</c>.</summary>
+    public static string ToText(IReadOnlyCollection<ApiMethod> methods) =>
+        Describe([.. methods.OrderBy(m => m.Name, StringComparer.Ordinal)]).ToJsonString(Indented) + "\n";
+
+    /// <summary>
+    /// The document. Beside what OpenRPC knows, a method has <c>x-repeatable</c> (it may be called again when its answer was lost) or
+    /// <c>x-idempotency-key</c> (only with this parameter); <c>x-notifications</c> are those of the WebSocket, and <c>x-errors</c> the numbers of
+    /// <c>data.code</c>.
+    /// </summary>
+    public static JsonObject Describe(IReadOnlyCollection<ApiMethod> methods)
+    {
+        var notifications = typeof(NotificationAttribute)
+            .Assembly.GetTypes()
+            .Where(t => t.IsDefined(typeof(NotificationAttribute)))
+            .OrderBy(t => t.Name, StringComparer.Ordinal)
+            .ToList();
+        var taken = ApiSchemas.RecordsIn(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
+
+        // A record that is both is described as it is taken.
+        var given = ApiSchemas.RecordsIn(methods.Select(m => m.Result).Concat(notifications)).Where(r => taken.All(t => t.Name != r.Name));
+        return new JsonObject
+        {
+            ["openrpc"] = "1.3.2",
+            ["info"] = new JsonObject { ["title"] = "Hyperspace local API", ["version"] = "0.1.0" },
+            ["methods"] = new JsonArray([.. methods.Select(Describe)]),
+            ["x-notifications"] = new JsonArray([
+                .. notifications.Select(t =>
+                    (JsonNode)new JsonObject { ["name"] = t.GetCustomAttribute<NotificationAttribute>()!.Name, ["params"] = ApiSchemas.Of(t) }
+                ),
+            ]),
+            ["x-errors"] = new JsonObject(JsonRpcException.Table.Select(error => KeyValuePair.Create(error.Code, (JsonNode?)error.Number))),
+            ["components"] = new JsonObject
+            {
+                ["schemas"] = new JsonObject(
+                    taken
+                        .Select(r => (Record: r, IsTaken: true))
+                        .Concat(given.Select(r => (Record: r, IsTaken: false)))
+                        .Select(r => KeyValuePair.Create(r.Record.Name, (JsonNode?)ApiSchemas.Of(r.Record, r.IsTaken)))
+                ),
+            },
+        };
+    }
+
+    private static JsonNode Describe(ApiMethod method)
+    {
+        var described = new JsonObject
+        {
+            ["name"] = method.Name,
+            ["summary"] = method.Request.Summary,
+            ["paramStructure"] = "by-name",
+            ["params"] = new JsonArray([
+                .. method.Request.Members.Select(p =>
+                    (JsonNode)
+                        new JsonObject
+                        {
+                            ["name"] = p.Name,
+                            ["description"] = p.Description,
+                            ["required"] = p.IsRequired,
+                            ["schema"] = ApiSchemas.Of(p, isTaken: true),
+                        }
+                ),
+            ]),
+            ["result"] = new JsonObject { ["name"] = "result", ["schema"] = ApiSchemas.Of(method.Result) },
+        };
+        if (method.IsRepeatable)
+        {
+            described["x-repeatable"] = true;
+        }
+        else if (method.Request.Members.SingleOrDefault(m => m.IsIdempotencyKey) is { } key)
+        {
+            described["x-idempotency-key"] = key.Name;
+        }
+
+        return described;
+    }
+}

@@ -1,0 +1,43 @@
+using System.Text.Json;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Client;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>The methods of <c>bridge.*</c> for A2A agents.</summary>
+internal static class A2aMethods
+{
+    // A card may be fetched at two places.
+    private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(25);
+
+    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+        [
+            ApiMethod.Of(
+                async (Dto.BridgeAnnounceA2AAgent request, CancellationToken ct) =>
+                {
+                    var announce = new ToolCommands.AnnounceAgent(
+                        ((JsonElement?)request.AgentCard).ToText()!,
+                        (request.Price ?? 0).ToAmount(request.Currency),
+                        request.Capabilities ?? [],
+                        request.Headers ?? new Dictionary<string, string>()
+                    )
+                    {
+                        IsPriceOmitted = request.Price is null,
+                    };
+                    var announced = await actors.AskAsync<ActorKeys.Tools, AgentAnnounced>(announce, AnnounceTimeout, ct);
+                    return new Dto.AnnouncedAgent(announced.ToolId, announced.Note);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.BridgeAgentCard request, CancellationToken ct) =>
+                {
+                    var get = new ToolCommands.GetAgentCard(new ToolId(request.ToolId));
+                    var found = await actors.AskAsync<ActorKeys.Tools, AgentCardFound>(get, cancellationToken: ct);
+                    return new Dto.AgentCard(found.ToolId.Value, found.PeerId, ApiResults.Stored(found.Card.Json)!.Value, found.Card.Sha256);
+                }
+            ),
+        ];
+}

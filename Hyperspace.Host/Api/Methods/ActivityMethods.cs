@@ -1,0 +1,44 @@
+using Akka.Actor;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Libp2p;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>node.watch</c>.</summary>
+internal sealed class ActivityMethods(PeerActors actors, ActorSystem system, PeerId self, TimeProvider time)
+{
+    // No topic of gossip.subscribe is called so: it begins with a space.
+    private const string Subscription = " node.watch";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    private readonly Lazy<Task<IActorRef>> _activity = new(async () =>
+    {
+        var connections = await actors.GetAsync<ActorKeys.Connections>(CancellationToken.None);
+        return system.ActorOf(ActorProps.Of(() => new ActivityActor(connections, self, time)), "activity");
+    });
+
+    public IEnumerable<ApiMethod> All()
+    {
+        // From now on, so that who watches first sees what was before.
+        _ = _activity.Value;
+        return [ApiMethod.Of((Dto.NodeWatch _, INotifications? client, CancellationToken ct) => WatchAsync(client, ct))];
+    }
+
+    private async Task<Dto.PeerEvents> WatchAsync(INotifications? client, CancellationToken cancellationToken)
+    {
+        var activity = await _activity.Value;
+        if (client is not null)
+        {
+            await client.Subscriptions.AddAsync(Subscription, () => Task.FromResult<IDisposable>(new Watching(activity, client)));
+        }
+
+        return await activity.Ask<Dto.PeerEvents>(new ActivityActor.Watch(client), Timeout, cancellationToken);
+    }
+
+    private sealed class Watching(IActorRef activity, INotifications client) : IDisposable
+    {
+        public void Dispose() => activity.Tell(new ActivityActor.Unwatch(client));
+    }
+}

@@ -1,0 +1,45 @@
+using System.Text.Json;
+using Akka.Actor;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Libp2p.PubSub;
+using Microsoft.Extensions.DependencyInjection;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Every method of the local API, and <c>rpc.discover</c> that lists them.</summary>
+internal static class ApiMethods
+{
+    public static IReadOnlyList<ApiMethod> All(IServiceProvider services)
+    {
+        var actors = services.GetRequiredService<PeerActors>();
+        List<ApiMethod> methods =
+        [
+            .. services.GetRequiredService<NodeMethods>().All(),
+            .. new ActivityMethods(
+                actors,
+                services.GetRequiredService<ActorSystem>(),
+                services.GetRequiredService<PeerIdentity>().PeerId,
+                services.GetRequiredService<TimeProvider>()
+            ).All(),
+            .. DashboardMethods.All(services),
+            .. StateMethods.All(actors, services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ActorSystem>()),
+            .. ToolMethods.All(actors, services.GetRequiredService<ActorSystem>()),
+            .. A2aMethods.All(actors),
+            .. new MicropaymentsMethods(actors).All(),
+            .. FetchMethods.All(actors),
+            .. LearningMethods.All(actors, services.GetRequiredService<IPubSub>()),
+            .. MatrixMethods.All(actors),
+            .. ReputationMethods.All(actors),
+            .. MemoryMethods.All(actors),
+            .. TaskMethods.All(actors, services.GetRequiredService<ActorSystem>()),
+            .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
+            .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
+        ];
+        var description = new Lazy<JsonElement>(() => JsonSerializer.SerializeToElement(OpenRpc.Describe(methods)));
+        methods.Add(ApiMethod.Of((Dto.RpcDiscover _, CancellationToken _) => Task.FromResult(description.Value)));
+        return methods;
+    }
+}

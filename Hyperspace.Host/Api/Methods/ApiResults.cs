@@ -1,0 +1,222 @@
+using System.Buffers;
+using System.Text.Json;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tools;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>What the actors answer, as records of the API.</summary>
+internal static class ApiResults
+{
+    private const int ScoreDecimals = 4;
+    private static readonly SearchValues<char> InNumbers = SearchValues.Create("0123456789+-.eE");
+
+    /// <summary>Each of them.</summary>
+    public static IReadOnlyList<TResult> Each<T, TResult>(IEnumerable<T> items, Func<T, TResult> of) => [.. items.Select(of)];
+
+    /// <summary>Stored JSON as JSON, anything else as a string.</summary>
+    public static JsonElement? Stored(string? text)
+    {
+        if (text is null)
+        {
+            return null;
+        }
+
+        try
+        {
+            if (LooksLikeJson(text))
+            {
+                using var document = StrictJson.Parse(text);
+                return document.RootElement.Clone();
+            }
+        }
+        catch (JsonException)
+        {
+            // Text that only begins and ends as JSON does.
+        }
+
+        return JsonSerializer.SerializeToElement(text);
+    }
+
+    /// <summary>What a request has as free JSON: text as it is, anything else as its JSON text.</summary>
+    public static string? ToText(this JsonElement? value) =>
+        value is not { } json ? null
+        : json.ValueKind == JsonValueKind.String ? json.GetString()
+        : json.GetRawText();
+
+    public static double Milliseconds(TimeSpan duration) => Math.Round(duration.TotalMilliseconds, 3);
+
+    public static double Score(double score) => Math.Round(score, ScoreDecimals);
+
+    public static Dto.Session Of(SessionView session) =>
+        new(
+            session.Id.Value,
+            session.AgentId,
+            session.Status == SessionStatus.Active ? "active" : "ended",
+            Of(session.Budget),
+            session.StartedAt,
+            session.EndedAt,
+            Stored(session.Context),
+            Stored(session.Result),
+            Each(session.Trace, Of)
+        );
+
+    public static Dto.Tool Of(DiscoveredTool tool) =>
+        new(
+            tool.Id.Value,
+            tool.Definition.Name,
+            tool.Definition.Description,
+            tool.Definition.Capabilities,
+            Stored(tool.Definition.InputSchema),
+            tool.Definition.Price.ToDecimal(),
+            tool.Definition.PerTokens,
+            tool.Definition.Price.Currency.Code,
+            tool.PeerId,
+            tool.Reputation,
+            Score(tool.Score),
+            tool.Tier
+        );
+
+    /// <summary>What a call gave.</summary>
+    /// <param name="result">The result.</param>
+    /// <param name="parameters">What was asked, JSON text.</param>
+    public static Dto.ToolResult Of(InvocationResult result, string parameters) =>
+        new(
+            result.Ok,
+            result.Content,
+            Stored(result.Structured),
+            Each(result.Blocks, block => JsonSerializer.SerializeToElement(ContentBlocks.ToJson(block))),
+            result.LeftOut is not null,
+            result.LeftOut,
+            result.Error,
+            Milliseconds(result.Duration),
+            result.Cost.ToDecimal(),
+            result.Refunded.ToDecimal(),
+            Of(result.Receipt),
+            ResultScore.Of(result.Ok, result.Content, result.Structured, parameters),
+            result.Session is { Trace: [var step] } ? Of(step) : null,
+            result.Session is { } session ? Of(session.Budget) : null
+        );
+
+    public static Dto.Receipt? Of(PaymentReceipt? receipt) =>
+        receipt is null ? null : new(receipt.ChannelId.Value, receipt.RequestId, receipt.Accepted.ToDecimal(), receipt.Spent.ToDecimal());
+
+    /// <summary>A run; one that was never recorded has no id.</summary>
+    public static Dto.Run Of(TrajectoryView run) =>
+        new(
+            run.TaskType,
+            Each(run.Steps, Of),
+            run.Reward,
+            Stored(run.Input),
+            Stored(run.Output),
+            run.PeerId,
+            run.RecordedAt,
+            run.Repairs,
+            run.Tries,
+            run.Successes,
+            run.BodyBytes == 0 ? null : run.BodyBytes,
+            run.TrajectoryId.Length == 0 ? null : run.TrajectoryId
+        );
+
+    public static Dto.Bullet Of(BulletView bullet) =>
+        new(bullet.Id, bullet.Section, bullet.Text, bullet.Helpful, bullet.Harmful, Score(bullet.Score), bullet.Sources, bullet.Authors, bullet.LearntAt);
+
+    public static Dto.Channel Of(PayerChannelView channel) =>
+        new(
+            "payer",
+            channel.ChannelId?.Value,
+            channel.PayeePeerId,
+            channel.Deposit.ToDecimal(),
+            channel.Accepted.ToDecimal(),
+            channel.Deposit.Currency.Code,
+            channel.Vouchers,
+            NameOf(channel.Phase),
+            channel.OnChain,
+            channel.ChainId,
+            channel.CallRefunds.ToDecimal(),
+            channel.Phase == ChannelPhase.Closed ? channel.Settled.ToDecimal() : null,
+            channel.Phase == ChannelPhase.Closed ? channel.Refunded.ToDecimal() : null
+        )
+        {
+            Signed = channel.Signed.ToDecimal(),
+            InFlight = channel.InFlight,
+            Opening = channel.Opening,
+            ToppingUpTo = channel.ToppingUpTo?.ToDecimal(),
+        };
+
+    public static Dto.Channel Of(PayeeChannelView channel) =>
+        new(
+            "payee",
+            channel.ChannelId.Value,
+            channel.PayerPeerId.Value,
+            channel.Deposit.ToDecimal(),
+            channel.Accepted.ToDecimal(),
+            channel.Deposit.Currency.Code,
+            channel.Vouchers,
+            NameOf(channel.Phase),
+            channel.OnChain,
+            channel.ChainId,
+            channel.CallRefunds.ToDecimal(),
+            channel.OnChain || channel.Phase == ChannelPhase.Closed ? channel.Settled.ToDecimal() : null,
+            channel.Phase == ChannelPhase.Closed ? channel.Refunded.ToDecimal() : null
+        )
+        {
+            Spent = channel.Spent.ToDecimal(),
+            Open = channel.Open,
+        };
+
+    /// <summary>An enum's value as the API writes it: it has one word.</summary>
+    public static string NameOf<T>(T value)
+        where T : struct, Enum => value.ToString().ToLowerInvariant();
+
+    /// <summary>An amount that a request has, which was read as one.</summary>
+    public static Amount ToAmount(this decimal value, Currency currency) => new((ulong)(value * Amount.Scale), currency);
+
+    /// <summary>An amount that a request has, in a currency that it names.</summary>
+    public static Amount ToAmount(this decimal value, string currency) => value.ToAmount(Currency.Parse(currency));
+
+    public static Dto.Budget Of(BudgetView budget) =>
+        new(budget.Max.ToDecimal(), budget.Spent.ToDecimal(), budget.Reserved.ToDecimal(), budget.Remaining.ToDecimal(), budget.Max.Currency.Code);
+
+    /// <summary>Whether a text begins and ends as JSON does. The parser refuses others by an exception, which costs more than the rest of a reply.</summary>
+    public static bool LooksLikeJson(ReadOnlySpan<char> text) =>
+        text.Trim() switch
+        {
+            ['{', .., '}'] or ['[', .., ']'] or ['"', .., '"'] or "true" or "false" or "null" => true,
+            ['-' or (>= '0' and <= '9'), ..] number => !number.ContainsAnyExcept(InNumbers),
+            _ => false,
+        };
+
+    private static Dto.TraceStep Of(TraceStep step) =>
+        new(
+            step.Index,
+            step.Kind,
+            step.Name,
+            step.StartedAt,
+            Milliseconds(step.Duration),
+            step.Cost.ToDecimal(),
+            step.Ok,
+            step.Error,
+            Stored(step.Input),
+            Stored(step.Output)
+        );
+
+    private static Dto.KnownStep Of(TrajectoryStepView step) =>
+        new(
+            step.Kind,
+            step.Name,
+            step.Thought,
+            Stored(step.Input),
+            Stored(step.Output),
+            step.Cost.ToDecimal(),
+            Milliseconds(step.Duration),
+            step.Ok,
+            step.Error
+        );
+}

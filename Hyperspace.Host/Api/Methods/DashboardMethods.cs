@@ -1,0 +1,28 @@
+using Hyperspace.Host.Api.JsonRpc;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>dashboard.link</c>.</summary>
+internal static class DashboardMethods
+{
+    public static IEnumerable<ApiMethod> All(IServiceProvider services)
+    {
+        var (access, server) = (services.GetRequiredService<DashboardAccess>(), services.GetRequiredService<IServer>());
+        return
+        [
+            ApiMethod.Of(
+                (Dto.DashboardLink _, CancellationToken _) =>
+                {
+                    var (code, end) = access.NewCode();
+                    var address = server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First();
+                    return Task.FromResult(new Dto.DashboardAddress($"{address}/#code={code}", end));
+                }
+            ),
+        ];
+    }
+}

@@ -1,0 +1,79 @@
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
+using Hyperspace.Host.Api.JsonRpc;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>micropayments.fetch</c>, and <c>bridge.settleMPP</c>, which is one whose payment was put off.</summary>
+internal static class FetchMethods
+{
+    // A fetch sends its request up to six times, asks Stripe twice, and session and journal in between.
+    private const int MostRequests = 8;
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(60);
+
+    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+        [
+            ApiMethod.Of(
+                async (Dto.MicropaymentsFetch request, CancellationToken ct) =>
+                {
+                    var fetch = new FetchCommands.Fetch(
+                        new SessionId(request.SessionId),
+                        request.Url,
+                        request.Method,
+                        request.Headers ?? new Dictionary<string, string>(),
+                        request.Body.ToText(),
+                        request.MaxPrice.ToAmount(request.Currency),
+                        request.IdempotencyKey ?? NewKey(),
+                        TimeSpan.FromMilliseconds(request.TimeoutMs)
+                    );
+                    return await FetchAsync(actors, fetch, ct);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.BridgeSettleMpp request, CancellationToken ct) =>
+                {
+                    // Prices are in stablecoins, and debts in what these stand for.
+                    var owed = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
+                    var (session, timeout) = ((await actors.SessionAsync(request.SessionId, ct)).Id, TimeSpan.FromMilliseconds(request.TimeoutMs));
+                    var key = request.IdempotencyKey ?? NewKey();
+                    var fetch = request.Url is { } url
+                        ? new FetchCommands.Fetch(session, url, "GET", new Dictionary<string, string>(), null, owed, key, timeout)
+                        : await actors.AskAsync<ActorKeys.Fetches, FetchCommands.Fetch>(new FetchCommands.GetUnpaid(session, key), cancellationToken: ct);
+                    return await FetchAsync(actors, fetch with { MaxPrice = owed, Timeout = timeout }, ct);
+                }
+            ),
+        ];
+
+    private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FetchCommands.Fetch fetch, CancellationToken cancellationToken) =>
+        Of(await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(fetch, (fetch.Timeout * MostRequests) + Grace, cancellationToken));
+
+    private static string NewKey() => Guid.CreateVersion7().ToString("N");
+
+    private static Dto.Fetched Of(FetchResponse response) =>
+        new(
+            response.Status,
+            response.Headers,
+            response.Body,
+            response.IsBase64,
+            response.IsCut,
+            ApiResults.NameOf(response.Payment),
+            response.Receipt is { } receipt ? Of(receipt) : null,
+            response.IdempotencyKey,
+            ApiResults.Milliseconds(response.Duration)
+        );
+
+    private static Dto.FetchReceipt Of(FetchReceipt receipt) =>
+        new(
+            receipt.Wire,
+            receipt.ChainId,
+            receipt.Payee,
+            receipt.Amount.ToDecimal(),
+            receipt.Amount.Currency.Code,
+            receipt.Nonce,
+            receipt.ValidBefore,
+            receipt.Reference
+        );
+}

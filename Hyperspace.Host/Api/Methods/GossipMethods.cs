@@ -1,0 +1,98 @@
+using Akka.Actor;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Transport;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>gossip.*</c>.</summary>
+internal static class GossipMethods
+{
+    private static readonly TimeSpan SubscribeTimeout = TimeSpan.FromSeconds(10);
+
+    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
+        [
+            ApiMethod.Of(
+                async (Dto.GossipPublish request, CancellationToken ct) =>
+                {
+                    var published = await actors.AskAsync<ActorKeys.Gossip, GossipPublished>(
+                        new GossipCommands.Publish(request.Topic, request.Data),
+                        cancellationToken: ct
+                    );
+                    return new Dto.PublishedMessage(Convert.ToBase64String(published.MessageId));
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.GossipSubscribe request, INotifications? client, CancellationToken ct) =>
+                {
+                    var socket = SocketOf(client);
+                    var gossip = await actors.GetAsync<ActorKeys.Gossip>(ct);
+                    await socket.Subscriptions.AddAsync(request.Topic, () => RelayAsync(system, gossip, request.Topic, socket));
+                    return new Dto.Subscription(request.Topic);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.GossipUnsubscribe request, INotifications? client, CancellationToken _) =>
+                    new Dto.EndedSubscription(request.Topic, await SocketOf(client).Subscriptions.RemoveAsync(request.Topic))
+            ),
+        ];
+
+    private static INotifications SocketOf(INotifications? client) =>
+        client
+        ?? throw JsonRpcException.BadParams(
+            "Subscriptions need a connection to send messages over: call this on the WebSocket at /ws, or accept application/x-ndjson."
+        );
+
+    private static async Task<IDisposable> RelayAsync(ActorSystem system, IActorRef gossip, string topic, INotifications client)
+    {
+        var subscribed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var relay = new Relay(system.ActorOf(ActorProps.Of(() => new GossipRelayActor(gossip, topic, client, subscribed))), client.Closed);
+        try
+        {
+            await subscribed.Task.WaitAsync(SubscribeTimeout, client.Closed);
+            return relay;
+        }
+        catch (TimeoutException)
+        {
+            relay.Dispose();
+            throw JsonRpcException.Refused(
+                new Contracts.Refusal(Contracts.ErrorCodes.Timeout, "The peer did not subscribe in time; try again, or look into its log.")
+            );
+        }
+        catch
+        {
+            relay.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>A relay that ends when it is disposed or its client goes away.</summary>
+    private sealed class Relay(IActorRef actor, CancellationToken closed) : IDisposable
+    {
+        private readonly CancellationTokenRegistration _registration = closed.UnsafeRegister(_ => actor.Tell(PoisonPill.Instance), null);
+
+        public void Dispose()
+        {
+            _registration.Dispose();
+            actor.Tell(PoisonPill.Instance);
+        }
+    }
+
+    /// <summary>One WebSocket's subscription: turns the topic's messages into notifications; the gossip actor watches it.</summary>
+    private sealed class GossipRelayActor : HandlerActor
+    {
+        public GossipRelayActor(IActorRef gossip, string topic, INotifications client, TaskCompletionSource subscribed)
+        {
+            Receive<GossipSubscribed>(_ => subscribed.TrySetResult());
+            Receive<Contracts.Refusal>(m =>
+            {
+                subscribed.TrySetException(JsonRpcException.Refused(m));
+                Context.Stop(Self);
+            });
+            Receive<GossipReceived>(m => client.TryNotify(new Dto.GossipMessage(m.Topic, m.From, m.Data)));
+            gossip.Tell(new GossipCommands.Subscribe(topic));
+        }
+    }
+}

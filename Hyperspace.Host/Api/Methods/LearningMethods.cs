@@ -1,0 +1,171 @@
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Libp2p.PubSub;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>selfImproving.*</c> and <c>learning.*</c>.</summary>
+internal static class LearningMethods
+{
+    // The author and three neighbours, five seconds each, and the way.
+    private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
+
+    public static IEnumerable<ApiMethod> All(PeerActors actors, IPubSub gossip) =>
+        [
+            ApiMethod.Of((Dto.LearningTaskTypes request, CancellationToken _) => Task.FromResult(Known(request, gossip))),
+            ApiMethod.Of(
+                async (Dto.SelfImprovingRecordTrajectory request, CancellationToken ct) =>
+                    new Dto.RecordedRun((await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(RecordOf(request), cancellationToken: ct)).TrajectoryId)
+            ),
+            ApiMethod.Of(
+                async (Dto.SelfImprovingPreview request, CancellationToken ct) =>
+                {
+                    var record = new Dto.SelfImprovingRecordTrajectory(
+                        request.TaskType,
+                        request.Steps,
+                        request.Reward,
+                        request.Input,
+                        request.Output,
+                        request.SessionId,
+                        request.ContextId,
+                        request.Repairs
+                    );
+                    var preview = await actors.AskAsync<ActorKeys.Learning, TrajectoryPreview>(
+                        new TrajectoryCommands.Preview(RecordOf(record)),
+                        cancellationToken: ct
+                    );
+                    return new Dto.RunPreview(
+                        ApiResults.Of(preview.Run) with
+                        {
+                            TrajectoryId = null,
+                        },
+                        ApiResults.Each(preview.Replacements, r => new Dto.Replacement(r.Field, r.Kind, r.Count)),
+                        preview.Bytes,
+                        preview.BodyByHash
+                    );
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.SelfImprovingCurriculum request, CancellationToken ct) =>
+                {
+                    var curriculum = await actors.AskAsync<ActorKeys.Learning, CurriculumView>(
+                        new TrajectoryCommands.Curriculum(request.TaskType, request.Limit),
+                        cancellationToken: ct
+                    );
+                    return ApiResults.Each(curriculum.Goals, g => new Dto.PracticeGoal(g.Goal, g.Input, g.SuccessRate, g.Attempts, g.Value, g.Why, g.Failed));
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.SelfImprovingQuery request, CancellationToken ct) =>
+                {
+                    var query = new TrajectoryCommands.Query(request.TaskType, request.Input.ToText(), request.Limit);
+                    return ApiResults.Each(
+                        (await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: ct)).Trajectories,
+                        ApiResults.Of
+                    );
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.SelfImprovingGet request, CancellationToken ct) =>
+                {
+                    var get = new TrajectoryCommands.Get(request.TaskType, request.TrajectoryId, request.Full);
+                    var found = await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, GetTimeout, ct);
+                    return ApiResults.Of(found.Run) with { Full = found.Full };
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.LearningReflect request, CancellationToken ct) =>
+                {
+                    var reflect = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Outcome == "success", request.Insights);
+                    return new Dto.PlaybookBullets(
+                        ApiResults.Each((await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(reflect, cancellationToken: ct)).Bullets, ApiResults.Of)
+                    );
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.LearningFollow request, CancellationToken ct) =>
+                    new Dto.FollowedTaskType(
+                        (
+                            await actors.AskAsync<ActorKeys.Learning, TaskTypeFollowed>(new TrajectoryCommands.Follow(request.TaskType), cancellationToken: ct)
+                        ).TaskType
+                    )
+            ),
+            ApiMethod.Of(
+                async (Dto.LearningPlaybook request, CancellationToken ct) =>
+                {
+                    var playbook = await actors.AskAsync<ActorKeys.Learning, PlaybookView>(
+                        new TrajectoryCommands.GetPlaybook(request.TaskType),
+                        cancellationToken: ct
+                    );
+                    return new Dto.PlaybookBullets(ApiResults.Each(playbook.Bullets, ApiResults.Of));
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.LearningContext request, CancellationToken ct) =>
+                {
+                    var notes = await ContextNotes.FindAsync(actors, request, ct);
+                    var question = new TrajectoryCommands.GetContext(request.TaskType, request.Input.ToText(), request.Limit)
+                    {
+                        TokenBudget = request.TokenBudget - notes.Tokens,
+                        SessionId = request.SessionId,
+                    };
+                    var context = await actors.AskAsync<ActorKeys.Learning, LearningContext>(question, cancellationToken: ct);
+                    return new Dto.RunContext(
+                        ApiResults.Each(context.Bullets, ApiResults.Of),
+                        ApiResults.Each(context.Exemplars, ApiResults.Of),
+                        context.ContextId,
+                        context.Tokens + notes.Tokens,
+                        notes.Notes
+                    );
+                }
+            ),
+        ];
+
+    /// <summary>Whoever follows a task type subscribes to its topic.</summary>
+    private static IReadOnlyList<Dto.KnownTaskType> Known(Dto.LearningTaskTypes request, IPubSub gossip)
+    {
+        var own = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
+        var others = gossip.TopicsOfPeers(Topics.TrajectoriesPrefix);
+        return
+        [
+            .. own.Union(others.Keys)
+                .Select(topic => (Name: topic[Topics.TrajectoriesPrefix.Length..], Topic: topic))
+                .Select(t => new Dto.KnownTaskType(
+                    t.Name,
+                    own.Contains(t.Topic),
+                    others.GetValueOrDefault(t.Topic),
+                    request.Query is { } query ? Math.Round(NameSearch.ScoreOf(query, t.Name), 3) : 1
+                ))
+                .Where(t => t.Score > 0)
+                .OrderByDescending(t => t.Score)
+                .ThenByDescending(t => t.Peers)
+                .ThenBy(t => t.TaskType, StringComparer.Ordinal)
+                .Take(request.Limit),
+        ];
+    }
+
+    private static TrajectoryCommands.Record RecordOf(Dto.SelfImprovingRecordTrajectory request) =>
+        new(request.TaskType, request.Input.ToText(), ApiResults.Each(request.Steps, StepOf), request.Output.ToText(), request.Reward, request.SessionId)
+        {
+            ContextId = request.ContextId,
+            Repairs = request.Repairs,
+        };
+
+    private static TrajectoryStepView StepOf(Dto.RunStep step) =>
+        new(
+            step.Kind,
+            step.Name ?? step.Tool ?? throw JsonRpcException.BadParams("Each step has a 'name': the tool's id or what was done."),
+            step.Thought,
+            step.Input.ToText(),
+            step.Output.ToText() ?? step.Observation.ToText(),
+            step.Cost.ToAmount(step.Currency),
+            TimeSpan.FromMilliseconds(step.DurationMs),
+            step.Ok,
+            step.Error
+        );
+}

@@ -1,0 +1,67 @@
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>matrix.*</c>: search over every capability that this peer knows, and votes on what it found.</summary>
+internal static class MatrixMethods
+{
+    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+        [
+            ApiMethod.Of(
+                async (Dto.MatrixSearch request, CancellationToken ct) =>
+                {
+                    var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit);
+                    return ApiResults.Each((await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct)).Hits, hit =>
+                        Of(hit, request.Query)
+                    );
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.MatrixRegister request, CancellationToken ct) =>
+                {
+                    var describe = new ToolCommands.Describe(request.Type, request.Name, request.Description, request.Tags ?? []);
+                    return new Dto.CapabilityName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(describe, cancellationToken: ct)).ToolId);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.MatrixUnregister request, CancellationToken ct) =>
+                    new Dto.CapabilityName(
+                        (
+                            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Withdraw(request.Type, request.Name), cancellationToken: ct)
+                        ).ToolId
+                    )
+            ),
+            ApiMethod.Of(
+                async (Dto.MatrixFeedback request, CancellationToken ct) =>
+                {
+                    var feedback = new MatrixCommands.Feedback(IdOf(request), request.Query ?? request.Result?.Query ?? throw Missing("query"), request.Vote);
+                    return new Dto.Feedback((await actors.AskAsync<ActorKeys.Matrix, MatrixVoteTaken>(feedback, cancellationToken: ct)).Outcomes);
+                }
+            ),
+        ];
+
+    private static string IdOf(Dto.MatrixFeedback request) =>
+        request.Id is not null && request.Result is not null
+            ? throw JsonRpcException.BadParams("Give 'id' or 'result', not both.")
+            : request.Id ?? request.Result?.Id ?? throw Missing("id");
+
+    private static JsonRpcException Missing(string name) => JsonRpcException.BadParams($"'{name}' is missing; give it, or a whole 'result' of matrix.search.");
+
+    private static Dto.Hit Of(MatrixHit hit, string query) =>
+        new(
+            hit.Capability.Id,
+            hit.Capability.Name,
+            hit.Capability.Type,
+            ApiResults.Score(hit.Score),
+            hit.Why,
+            hit.Capability.Description,
+            hit.Capability.Tags,
+            hit.Capability.PeerId,
+            query
+        );
+}

@@ -1,0 +1,102 @@
+using System.Text.Json;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Memory;
+using Hyperspace.Host.Api.JsonRpc;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>memory.*</c>.</summary>
+internal static class MemoryMethods
+{
+    // The holders that do not answer are waited for, a few seconds each.
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+        [
+            ApiMethod.Of(
+                async (Dto.MemoryStore request, CancellationToken ct) =>
+                {
+                    var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
+                    var command = new MemoryCommands.Store(request.SessionId ?? "", content, request.Shared, request.Tags, request.ExpiresAt, request.Replaces);
+                    var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(command, Timeout, ct);
+                    return new Dto.StoredMemory(stored.Id, stored.Copies, stored.Refusal);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.MemoryRecall request, CancellationToken ct) =>
+                {
+                    var command = new MemoryCommands.Recall(
+                        request.Query,
+                        Enum.Parse<MemoryScopes>(request.Scope, ignoreCase: true),
+                        request.SessionId,
+                        request.Tags,
+                        request.Since,
+                        request.Until,
+                        request.Limit
+                    );
+                    var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(command, Timeout, ct);
+                    return ApiResults.Each(found.Notes, Recalled);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.MemoryGet request, CancellationToken ct) =>
+                    Of(await actors.AskAsync<ActorKeys.Memory, MemoryNote>(new MemoryCommands.Get(request.Id), Timeout, ct))
+            ),
+            ApiMethod.Of(
+                async (Dto.MemoryList request, CancellationToken ct) =>
+                    ApiResults.Each(
+                        (
+                            await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(
+                                new MemoryCommands.List(request.SessionId, request.Before, request.Limit),
+                                cancellationToken: ct
+                            )
+                        ).Notes,
+                        Of
+                    )
+            ),
+            ApiMethod.Of(
+                async (Dto.MemoryForget request, CancellationToken ct) =>
+                    new Dto.ForgottenMemories(
+                        (
+                            await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(
+                                new MemoryCommands.Forget(request.Id, request.SessionId, request.All),
+                                Timeout,
+                                ct
+                            )
+                        ).Count
+                    )
+            ),
+            ApiMethod.Of(
+                async (Dto.MemoryExport request, CancellationToken ct) =>
+                {
+                    var list = new MemoryCommands.List(Before: request.Before, Limit: request.Limit);
+                    var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, Timeout, ct);
+                    var key = request.WithKey ? await actors.AskAsync<ActorKeys.Memory, MemoryKey>(new MemoryCommands.GetKey(), cancellationToken: ct) : null;
+                    return new Dto.ExportedMemories(ApiResults.Each(notes.Notes, Of), key?.Key);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.MemoryRestore request, CancellationToken ct) =>
+                    new Dto.RestoredMemories(
+                        (await actors.AskAsync<ActorKeys.Memory, MemoriesRestored>(new MemoryCommands.Restore(request.Key), Timeout, ct)).Count
+                    )
+            ),
+            ApiMethod.Of(
+                async (Dto.MemoryGetStatus _, CancellationToken ct) =>
+                {
+                    var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), cancellationToken: ct);
+                    return new Dto.MemoryState(status.Own, status.Held, status.Vnodes, status.Holders);
+                }
+            ),
+        ];
+
+    /// <summary>A note as <c>memory.recall</c> gives it.</summary>
+    internal static Dto.RecalledMemory Recalled(MemoryNote note) =>
+        new(note.Id, note.Content, note.Score, note.Author, NullIfEmpty(note.SessionId.Value), note.At, note.ReplacedBy);
+
+    private static Dto.KeptMemory Of(MemoryNote note) =>
+        new(note.Id, note.Content, note.Author, NullIfEmpty(note.SessionId.Value), note.At, note.Shared, note.Tags, note.ReplacedBy, note.ExpiresAt);
+
+    private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
+}

@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Reputation;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Ping;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>
+/// The connected peers in short, for who looks at them all the time. Each look has a few of them pinged in the background, those first whose latency is
+/// oldest: a thousand peers cost no more than ten.
+/// </summary>
+internal sealed class Neighbours(ISwitch network, PingService ping, PeerActors actors, TimeProvider time)
+{
+    /// <summary>Most pings that one look begins.</summary>
+    private const int PingsAtOnce = 32;
+
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(15);
+    private readonly ConcurrentDictionary<PeerId, Measured> _latencies = new();
+    private int _pinging;
+
+    /// <summary>Who is connected now.</summary>
+    public async Task<IReadOnlyList<Dto.Neighbour>> ListAsync(CancellationToken cancellationToken)
+    {
+        var peers = network.ConnectedPeers;
+        Measure(peers);
+        var reputations = await actors.AskAsync<ActorKeys.Reputation, PeerReputations>(
+            new ReputationCommands.GetReputations([.. peers.Select(p => p.ToString())]),
+            cancellationToken: cancellationToken
+        );
+        return
+        [
+            .. peers.Zip(reputations.Reputations, (peer, reputation) =>
+                new Dto.Neighbour(
+                    reputation.PeerId,
+                    _latencies.GetValueOrDefault(peer)?.Latency is { } latency ? ApiResults.Milliseconds(latency) : null,
+                    ApiResults.Score(reputation.Reputation),
+                    reputation.IsDistrusted,
+                    network.Find(peer)?.AgentVersion
+                )
+            ),
+        ];
+    }
+
+    private void Measure(IReadOnlyCollection<PeerId> peers)
+    {
+        foreach (var gone in _latencies.Keys.Except(peers))
+        {
+            _latencies.TryRemove(gone, out _);
+        }
+
+        if (Interlocked.Exchange(ref _pinging, 1) == 1)
+        {
+            return;
+        }
+
+        var now = time.GetTimestamp();
+        var due = peers
+            .Where(p => !_latencies.TryGetValue(p, out var known) || time.GetElapsedTime(known.At, now) > Lifetime)
+            .OrderBy(p => _latencies.GetValueOrDefault(p)?.At ?? long.MinValue)
+            .Take(PingsAtOnce);
+        _ = Task.WhenAll(due.Select(PingAsync)).ContinueWith(_ => Interlocked.Exchange(ref _pinging, 0), TaskScheduler.Default);
+    }
+
+    private async Task PingAsync(PeerId peer)
+    {
+        TimeSpan? latency = null;
+        try
+        {
+            using var timeout = new CancellationTokenSource(PingTimeout, time);
+            latency = await ping.PingAsync(peer, timeout.Token);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // It did not answer: that is what is told of it.
+        }
+
+        _latencies[peer] = new Measured(latency, time.GetTimestamp());
+    }
+
+    private sealed record Measured(TimeSpan? Latency, long At);
+}

@@ -1,0 +1,108 @@
+using Akka.Actor;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts.Transport;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.ContentRouting;
+using Hyperspace.Libp2p.Ping;
+using Hyperspace.Libp2p.PubSub;
+using Microsoft.Extensions.Hosting;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>node.*</c>: what the peer is and whom it knows.</summary>
+internal sealed class NodeMethods(
+    PeerOptions options,
+    PeerIdentity identity,
+    ISwitch network,
+    IPubSub pubSub,
+    IContentRouting routing,
+    PingService ping,
+    PeerActors actors,
+    ActorSystem system,
+    PeerHealth health,
+    PeerDiagnosis diagnosis,
+    IHostApplicationLifetime lifetime,
+    TimeProvider time
+)
+{
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
+    private readonly DateTimeOffset _startedAt = time.GetUtcNow();
+    private readonly Neighbours _neighbours = new(network, ping, actors, time);
+
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Of((Dto.NodeInfo _, CancellationToken _) => Task.FromResult(Info())),
+            ApiMethod.Of((Dto.NodeStop _, CancellationToken _) => Task.FromResult(Stop())),
+            ApiMethod.Of((Dto.NodeHealth _, CancellationToken _) => health.LookAsync()),
+            ApiMethod.Of((Dto.NodeDiagnose _, CancellationToken ct) => diagnosis.LookAsync(ct)),
+            ApiMethod.Of(
+                async (Dto.NodePeers _, CancellationToken ct) =>
+                    (IReadOnlyList<Dto.ConnectedPeer>)await Task.WhenAll(network.ConnectedPeers.Select(peer => DescribeAsync(peer, ct)))
+            ),
+            ApiMethod.Of((Dto.NodeNeighbours _, CancellationToken ct) => _neighbours.ListAsync(ct)),
+            ApiMethod.Of(
+                async (Dto.NodeConnect request, CancellationToken ct) =>
+                    new Dto.DialledPeer(
+                        (await actors.AskAsync<ActorKeys.Connections, Dialled>(new ConnectionCommands.Dial(request.Multiaddr), cancellationToken: ct)).PeerId
+                    )
+            ),
+        ];
+
+    private Dto.StoppingPeer Stop()
+    {
+        // Calls that are being answered, this one among them, are answered first.
+        lifetime.StopApplication();
+        return new Dto.StoppingPeer(identity.PeerId.ToString());
+    }
+
+    private Dto.PeerInfo Info()
+    {
+        var counters = pubSub.Counters;
+        return new Dto.PeerInfo(
+            identity.PeerId.ToString(),
+            Hex.Of(identity.Wallet.Address.Span),
+            Secp256k1Wallet.Library,
+            ApiResults.Each(network.ListenAddresses, a => a.WithPeer(identity.PeerId).ToString()),
+            options.AgentVersion,
+            ApiResults.NameOf(options.Profile),
+            Math.Round((time.GetUtcNow() - _startedAt).TotalSeconds, 3),
+            network.ConnectedPeers.Count,
+            [.. pubSub.Topics.Order(StringComparer.Ordinal)],
+            routing.RoutingTableSize,
+            new Dto.GossipCounters(counters.Published, counters.Delivered, counters.Duplicates, counters.Rejected, counters.BytesIn, counters.BytesOut),
+            Environment.WorkingSet,
+            Environment.ProcessId,
+            Underway.Of(system)
+        );
+    }
+
+    private async Task<Dto.ConnectedPeer> DescribeAsync(PeerId peer, CancellationToken cancellationToken)
+    {
+        var record = network.Find(peer);
+        return new Dto.ConnectedPeer(
+            peer.ToString(),
+            ApiResults.Each(record?.Addresses ?? [], a => a.ToString()),
+            await LatencyAsync(peer, cancellationToken),
+            [.. record?.Protocols ?? []],
+            record?.AgentVersion
+        );
+    }
+
+    private async Task<double?> LatencyAsync(PeerId peer, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return ApiResults.Milliseconds(await ping.PingAsync(peer, cancellationToken).WaitAsync(PingTimeout, time, cancellationToken));
+        }
+        catch (Exception e) when (e is IOException or TimeoutException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,79 @@
+using System.Security.Cryptography;
+using System.Text;
+using Akka.Actor;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.State;
+using Hyperspace.Contracts.State;
+using Hyperspace.Host.Api.JsonRpc;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>state.*</c> and <c>guard.*</c>.</summary>
+internal static class StateMethods
+{
+    public static IEnumerable<ApiMethod> All(PeerActors actors, PeerOptions options, ActorSystem system) =>
+        [
+            ApiMethod.Of(
+                async (Dto.StateBegin request, CancellationToken ct) =>
+                {
+                    var max = request.Budget.Max.ToAmount(request.Budget.Currency);
+                    var begin = new SessionCommands.Begin(
+                        request.IdempotencyKey is { } key ? new SessionId(SessionIdOf(key)) : system.NewSessionId(),
+                        request.AgentId,
+                        max,
+                        request.Context.ToText()
+                    );
+                    return ApiResults.Of(await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct));
+                }
+            ),
+            ApiMethod.Of(async (Dto.StateGet request, CancellationToken ct) => ApiResults.Of(await actors.SessionAsync(request.SessionId, ct))),
+            ApiMethod.Of(
+                async (Dto.StateList request, CancellationToken ct) =>
+                {
+                    var sessions = await Task.Run(() => SessionList.Newest(options, request.Limit), ct);
+                    return (IReadOnlyList<Dto.ListedSession>)await Task.WhenAll(sessions.Select(async id => Listed(await actors.SessionAsync(id.Value, ct))));
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.StateEnd request, CancellationToken ct) =>
+                {
+                    var end = new SessionCommands.End(new SessionId(request.SessionId), request.Result.ToText());
+                    return ApiResults.Of(await actors.AskAsync<ActorKeys.Sessions, SessionView>(end, cancellationToken: ct));
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.GuardCheck request, CancellationToken ct) =>
+                {
+                    var session = await actors.SessionAsync(request.SessionId, ct);
+                    var check = new SessionCommands.Check(
+                        new SessionId(request.SessionId),
+                        request.Operation,
+                        request.EstimatedCost.ToAmount(session.Budget.Max.Currency)
+                    );
+                    var verdict = await actors.AskAsync<ActorKeys.Sessions, GuardVerdict>(check, cancellationToken: ct);
+                    return new Dto.GuardVerdict(verdict.Allowed, verdict.Code, verdict.Reason, verdict.Remaining.ToDecimal());
+                }
+            ),
+        ];
+
+    private static Dto.ListedSession Listed(SessionView session) =>
+        new(
+            session.Id.Value,
+            session.AgentId,
+            session.Status == SessionStatus.Active ? "active" : "ended",
+            ApiResults.Of(session.Budget),
+            session.StartedAt,
+            session.EndedAt,
+            session.Trace.Count
+        );
+
+    /// <summary>A session as it is now.</summary>
+    public static Task<SessionView> SessionAsync(this PeerActors actors, string sessionId, CancellationToken cancellationToken) =>
+        actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(new SessionId(sessionId)), cancellationToken: cancellationToken);
+
+    /// <summary>The id of the session that was begun with an idempotency key.</summary>
+    public static string SessionIdOf(string idempotencyKey) =>
+        "ses_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(idempotencyKey)).AsSpan(0, 16));
+}

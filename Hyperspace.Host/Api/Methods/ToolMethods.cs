@@ -1,0 +1,149 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Akka.Actor;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Client;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Libp2p;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>tool.*</c> and <c>bridge.*</c>.</summary>
+internal static class ToolMethods
+{
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CommandStart = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan HttpStart = TimeSpan.FromMinutes(1);
+
+    private static readonly Dictionary<string, string> None = [];
+
+    // A provider is kept as it was given: without what it does not say.
+    private static readonly JsonSerializerOptions Stored = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+
+    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
+        [
+            ApiMethod.Of(
+                async (Dto.ToolRegister request, CancellationToken ct) =>
+                {
+                    var definition = new ToolDefinition(
+                        request.Name,
+                        request.Description,
+                        request.Capabilities ?? [],
+                        request.InputSchema.GetRawText(),
+                        (request.Price ?? 0).ToAmount(request.Currency),
+                        request.PerTokens
+                    );
+                    var provider = new ToolProvider(request.Provider.Type, JsonSerializer.Serialize(request.Provider, Stored));
+                    var register = new ToolCommands.Register(definition, provider) { IsPriceOmitted = request.Price is null };
+                    return new Dto.ToolName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct)).ToolId);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.ToolUnregister request, CancellationToken ct) =>
+                    new Dto.ToolName(
+                        (await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(request.Name), cancellationToken: ct)).ToolId
+                    )
+            ),
+            ApiMethod.Of(
+                async (Dto.ToolPrice request, CancellationToken ct) =>
+                {
+                    var currency = request.Currency is { } code ? Currency.Parse(code) : (Currency?)null;
+                    var change = new ToolCommands.SetPrice(request.Name, request.Price.ToAmount(Currency.Usdc).MicroUnits, currency);
+                    return new Dto.ToolName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(change, cancellationToken: ct)).ToolId);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.ToolList _, CancellationToken ct) =>
+                    ApiResults.Each((await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools, ApiResults.Of)
+            ),
+            ApiMethod.Of(
+                async (Dto.ToolDiscover request, CancellationToken ct) =>
+                {
+                    var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
+                    var discover = new ToolCommands.Discover(
+                        request.Query,
+                        request.Capabilities ?? [],
+                        request.MinReputation,
+                        request.MaxPrice?.ToAmount(request.Currency),
+                        request.Limit,
+                        timeout
+                    )
+                    {
+                        MinScore = request.MinScore,
+                    };
+                    var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, timeout + Grace, ct);
+                    var tools = ApiResults.Each(found.Tools, ApiResults.Of);
+                    return request.Explain
+                        ? new Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>(
+                            new Dto.Discovery(
+                                tools,
+                                found.Reason,
+                                ApiResults.Each(found.Tiers, t => new Dto.DiscoveryTier(t.Name, t.Found, ApiResults.Milliseconds(t.Duration)))
+                            )
+                        )
+                        : new Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>(tools);
+                }
+            ),
+            ApiMethod.Of(
+                async (Dto.ToolInvoke request, CancellationToken ct) =>
+                {
+                    var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
+                    var invoke = new ToolCommands.Invoke(new ToolId(request.ToolId), request.Params.ToText() ?? "{}", new SessionId(request.SessionId), timeout)
+                    {
+                        IdempotencyKey = request.IdempotencyKey,
+                        Traceparent = TraceContext.Current,
+                        Folder = FolderOf(request.Folder),
+                        MaxPrice = request.MaxPrice is { } most
+                            ? new ToolPrice(most.ToAmount((await actors.SessionAsync(request.SessionId, ct)).Budget.Max.Currency))
+                            : null,
+                    };
+                    return ApiResults.Of(await actors.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + Grace, ct), invoke.Params);
+                }
+            ),
+            ApiMethod.Of((Dto.ToolStream request, INotifications? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)),
+            ApiMethod.Of(
+                async (Dto.BridgeRegisterMcpServer request, CancellationToken ct) =>
+                {
+                    var isCommand = request.Url.StartsWith("stdio:", StringComparison.OrdinalIgnoreCase);
+                    var command = new ToolCommands.RegisterMcpServer(
+                        request.Url,
+                        request.Args ?? [],
+                        request.Env ?? None,
+                        request.Tools,
+                        (request.Price ?? 0).ToAmount(request.Currency),
+                        request.Capabilities ?? []
+                    )
+                    {
+                        Headers = request.Headers ?? None,
+                        IsPriceOmitted = request.Price is null,
+                        IsStateless = request.Stateless,
+                        StartTimeout =
+                            request.StartTimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms)
+                            : isCommand ? CommandStart
+                            : HttpStart,
+                    };
+                    var registered = await actors.AskAsync<ActorKeys.Tools, McpServerRegistered>(command, command.StartTimeout + Grace + Grace, ct);
+                    return new Dto.BridgedTools(
+                        registered.ToolIds,
+                        registered.Skipped,
+                        registered.Withdrawn,
+                        registered.Available,
+                        registered.Available is null
+                            ? null
+                            : "This call offered nothing. Call again and name in \"tools\" what others may run; \"tools\":[\"*\"] means all."
+                    );
+                }
+            ),
+        ];
+
+    // Clients name the folder that they work in with every call. Whether this peer sees it is up to tools that read files.
+    private static string? FolderOf(string? folder) =>
+        folder is null ? null
+        : Path.IsPathFullyQualified(folder) ? Path.TrimEndingDirectorySeparator(folder)
+        : throw JsonRpcException.BadParams($"'folder' must be a full path, which '{folder}' is not.");
+}

@@ -1,0 +1,107 @@
+using System.Text;
+using Akka.Actor;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Libp2p;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary><c>tool.stream</c>.</summary>
+internal static class ToolStreams
+{
+    private const int MaxGatheredCharacters = 1024 * 1024;
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+
+    /// <summary>Runs a stream; its tokens are told to the client as they come or, when there is none, gathered.</summary>
+    public static async Task<Dto.StreamResult> ServeAsync(
+        Dto.ToolStream request,
+        INotifications? client,
+        PeerActors actors,
+        ActorSystem system,
+        CancellationToken cancellationToken
+    )
+    {
+        var stream = CommandOf(request, (await actors.SessionAsync(request.SessionId, cancellationToken)).Budget.Max.Currency);
+        var (text, total) = (new StringBuilder(), 0L);
+        var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var tools = await actors.GetAsync<ActorKeys.Tools>(cancellationToken);
+        Func<StreamedTokens, bool> take = Take;
+        var receiver = system.ActorOf(ActorProps.Of(() => new StreamReceiverActor(tools, stream, take, ended)));
+        try
+        {
+            return await ended.Task.WaitAsync(stream.Timeout + Grace, cancellationToken) switch
+            {
+                InvocationResult result => new Dto.StreamResult(
+                    result.Ok,
+                    client is null ? text.ToString() : null,
+                    result.Error,
+                    result.Duration.TotalMilliseconds,
+                    result.Cost.ToDecimal(),
+                    total,
+                    ApiResults.Of(result.Receipt)
+                ),
+                Refusal refusal => throw JsonRpcException.Refused(refusal),
+                var other => throw new InvalidOperationException($"A stream does not end with {other.GetType().Name}."),
+            };
+        }
+        finally
+        {
+            // After a client that went away, the receiver says so to the stream, and ends with it.
+            if (!cancellationToken.IsCancellationRequested)
+            {
+                system.Stop(receiver);
+            }
+        }
+
+        // What was paid for must not be dropped: a client that reads too slowly ends its stream.
+        bool Take(StreamedTokens tokens)
+        {
+            if (cancellationToken.IsCancellationRequested)
+            {
+                return false;
+            }
+
+            total = tokens.Total;
+            if (client is not null)
+            {
+                return client.TryNotify(new Dto.ToolTokens(request.StreamId, tokens.Texts, tokens.Total, tokens.Cost.ToDecimal()));
+            }
+
+            text.AppendJoin("", tokens.Texts);
+            return text.Length <= MaxGatheredCharacters;
+        }
+    }
+
+    private static ToolCommands.Stream CommandOf(Dto.ToolStream request, Contracts.Money.Currency currency)
+    {
+        var perVoucher = request.TokensPerVoucher ?? Math.Max(1, request.TokensAhead / 2);
+        if (perVoucher > request.TokensAhead)
+        {
+            throw JsonRpcException.BadParams($"'tokensPerVoucher' must be at most tokensAhead, which is {request.TokensAhead}.");
+        }
+
+        return new ToolCommands.Stream(
+            new ToolId(request.ToolId),
+            request.Params.ToText() ?? "{}",
+            new SessionId(request.SessionId),
+            request.MaxCost.ToAmount(currency),
+            request.TokensAhead,
+            perVoucher,
+            TimeSpan.FromMilliseconds(request.TimeoutMs)
+        )
+        {
+            Traceparent = TraceContext.Current,
+
+            // So many tokens by default would be a guess at what the price was meant for.
+            MaxPrice =
+                request.MaxPrice is not { } most ? null
+                : request.PerTokens is { } tokens ? new ToolPrice(most.ToAmount(currency), tokens)
+                : throw JsonRpcException.BadParams("'perTokens' is missing; give the number of tokens that maxPrice is for, as tool.discover tells it."),
+        };
+    }
+}

@@ -1,0 +1,164 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary><c>hyperspace cluster</c>: several processes that take one peer over from each other.</summary>
+internal static class ClusterCommand
+{
+    private const string Pipe = "-";
+
+    public static Command Create() =>
+        new("cluster", "Processes that stand by for each other to run one peer: start them with --cluster and --database.") { Export(), Import(), Status() };
+
+    private static Command Export()
+    {
+        var file = new Argument<string>("FILE") { Description = "The file to write, which must not exist; - for standard output." };
+        return new Command("export", "Write the keys that another process of this peer needs, while the peer runs.") { file }.Does(
+            async (parsed, cancellationToken) =>
+            {
+                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
+                if (JournalAccess.HasJournalFiles(data))
+                {
+                    throw new CommandException(
+                        $"The history of this peer is still in {data}, and another process would begin without it. "
+                            + "Start the peer here with --database and --cluster first, which takes it into the database."
+                    );
+                }
+
+                var keys = ClusterKeys.Read(data);
+                var target = parsed.GetValue(file)!;
+                if (target == Pipe)
+                {
+                    await using var output = Console.OpenStandardOutput();
+                    await output.WriteAsync(keys.ToBytes(), cancellationToken);
+                    return 0;
+                }
+
+                if (Path.Exists(target))
+                {
+                    throw new CommandException($"{target} exists, and is not overwritten.");
+                }
+
+                OnFiles(() => PrivateFiles.Write(target, keys.ToBytes()));
+                Done(parsed, keys, $"{target} has the keys of {keys.PeerId}, and so its money: delete it when the other process has them.");
+                return 0;
+            }
+        );
+    }
+
+    private static Command Import()
+    {
+        var file = new Argument<string>("FILE") { Description = "A file of 'hyperspace cluster export'; - for standard input." };
+        return new Command("import", "Make a data directory for another process of a peer.") { file }.Does(
+            async (parsed, cancellationToken) =>
+            {
+                var (data, source) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
+                using var text = new MemoryStream();
+                if (source == Pipe)
+                {
+                    await using var input = Console.OpenStandardInput();
+                    await input.CopyToAsync(text, cancellationToken);
+                }
+                else
+                {
+                    OnFiles(() => text.Write(File.ReadAllBytes(source)));
+                }
+
+                var keys = ClusterKeys.Parse(text.ToArray());
+                OnFiles(() =>
+                {
+                    PrivateFiles.MakeDirectory(data);
+                    keys.WriteTo(data);
+                });
+                Done(parsed, keys, $"{data} has the keys of {keys.PeerId}. Start it with the same --cluster and --database as the others.");
+                return 0;
+            }
+        );
+    }
+
+    private static Command Status()
+    {
+        var database = new DatabaseOption();
+        return new Command("status", "List the processes of the peer: which one runs it, which share its work, and how many calls each runs and has served.")
+        {
+            database.Url,
+            database.Cluster,
+        }.Does(
+            async (parsed, cancellationToken) =>
+            {
+                var options = database.Read(parsed)
+                    ?? throw CommandException.Usage("Name the database with --database, HYPERSPACE_DATABASE or 'database' in config.json.");
+                IReadOnlyList<PeerMember> members;
+                try
+                {
+                    members = await PeerMember.ReadAsync(options.Url, cancellationToken);
+                }
+                catch (DatabaseException e)
+                {
+                    throw new CommandException(e.Message);
+                }
+
+                var rows = new JsonArray([.. members.Select(m => (JsonNode?)Row(m))]);
+                if (parsed.GetValue(CommonOptions.Json))
+                {
+                    Console.Out.WriteLine(rows.ToJsonString(JsonText.Plain));
+                }
+                else
+                {
+                    Print.Table(rows, ["state", "host", "process", "listen", "calls", "served", "since"]);
+                }
+
+                return members.Any(m => m.IsActive && !m.IsSilent) ? 0 : 1;
+            }
+        );
+    }
+
+    private static JsonObject Row(PeerMember member) =>
+        new()
+        {
+            ["state"] =
+                member.IsSilent ? "silent"
+                : member.IsActive ? "runs the peer"
+                : member.IsMember ? "shares the work"
+                : "stands by",
+            ["host"] = member.Host,
+            ["process"] = member.ProcessId,
+            ["listen"] = member.Address,
+            ["calls"] = member.Calls,
+            ["served"] = member.Served,
+            ["since"] = member.Since,
+        };
+
+    private static void OnFiles(Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(e.Message);
+        }
+    }
+
+    private static void Done(ParseResult parsed, ClusterKeys keys, string sentence)
+    {
+        if (parsed.GetValue(CommonOptions.Json))
+        {
+            Print.Fields(new JsonObject { ["peerId"] = keys.PeerId }, json: true);
+        }
+        else
+        {
+            Console.Out.WriteLine(sentence);
+        }
+    }
+}

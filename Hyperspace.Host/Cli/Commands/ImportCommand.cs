@@ -1,0 +1,205 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Transcripts;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary><c>hyperspace learn import</c>: runs from the transcripts that agents keep, recorded after a yes.</summary>
+internal static partial class ImportCommand
+{
+    private const int Shortened = 120;
+    private const int MostRuns = 200;
+
+    public static Command Create()
+    {
+        var from = new Option<string?>("--from")
+        {
+            Description = "A transcript, OTLP traces in JSON, or a folder of them; else what Claude Code and Codex keep.",
+        };
+        var taskType = new Option<string?>("--task-type") { Description = "The task type of all of them; by the tools that were used unless given." };
+        taskType.Validators.Add(r =>
+        {
+            if (r.GetValueOrDefault<string?>() is { } given && !TaskType().IsMatch(given))
+            {
+                r.AddError("--task-type: 1 to 64 of a–z 0–9 . _ -, as code-review.");
+            }
+        });
+        var limit = new Option<int>("--limit") { Description = $"At most so many runs, the newest; up to {MostRuns}.", DefaultValueFactory = _ => 20 };
+        limit.Validators.Add(r =>
+        {
+            if (r.GetValueOrDefault<int>() is < 1 or > MostRuns)
+            {
+                r.AddError($"--limit: 1 to {MostRuns}.");
+            }
+        });
+        var yes = new Option<bool>("--yes", "-y") { Description = "Record without asking." };
+        var import = new Command("import", "Learn from transcripts of other agents; shows what would be shared, and asks.") { from, taskType, limit, yes }.Does(
+            async (parsed, cancellationToken) =>
+            {
+                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
+                using var client = ApiClient.ForDataDirectory(data);
+                var imported = new ImportedRuns(data);
+                var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+                FoundRuns found;
+                var previews = new List<PreviewedRun>();
+                using (Waiting.For("Reading transcripts"))
+                {
+                    found = await FindAsync(TranscriptFolders.Find(parsed.GetValue(from), home), imported, parsed.GetValue(limit), cancellationToken);
+                    foreach (var run in found.Runs)
+                    {
+                        if (await PreviewAsync(client, run, parsed.GetValue(taskType), cancellationToken) is { } preview)
+                        {
+                            previews.Add(preview);
+                        }
+                    }
+                }
+
+                var json = parsed.GetValue(CommonOptions.Json);
+                if (!json)
+                {
+                    ImportPreview.PrintRuns(previews, Shortened);
+                    ImportPreview.PrintSummary(previews, found);
+                }
+
+                var agreed = previews.Count > 0 && (parsed.GetValue(yes) || (!json && Agrees(previews)));
+                if (agreed)
+                {
+                    using var waiting = Waiting.For($"Learning from {previews.Count} runs");
+                    await RecordAsync(client, previews, imported, cancellationToken);
+                }
+
+                if (json)
+                {
+                    Console.Out.WriteLine(ImportPreview.Json(previews, found, agreed).ToJsonString(JsonText.Plain));
+                }
+                else if (agreed)
+                {
+                    var taskTypes = previews.Select(run => run.TaskType).Distinct(StringComparer.Ordinal);
+                    Console.Out.WriteLine(
+                        $"Recorded {previews.Count} runs. What was learnt: {string.Join(", ", taskTypes.Select(type => $"'hyperspace playbook {type}'"))}."
+                    );
+                }
+                else if (previews.Count > 0)
+                {
+                    Console.Out.WriteLine("Nothing was recorded.");
+                }
+                else if (found.Files == 0)
+                {
+                    Console.Out.WriteLine("There are no transcripts of Claude Code or Codex in this home; name others with --from.");
+                }
+
+                return 0;
+            }
+        );
+        return new Command("learn", "Learn from what other agents did.") { import };
+    }
+
+    /// <summary>The newest runs that were not recorded yet.</summary>
+    private static async Task<FoundRuns> FindAsync(IEnumerable<FileInfo> files, ImportedRuns imported, int limit, CancellationToken cancellationToken)
+    {
+        var runs = new Dictionary<string, PastRun>(StringComparer.Ordinal);
+        var (read, skipped, known) = (0, 0, 0);
+        foreach (var file in files)
+        {
+            // What is in a file was said before it was written last.
+            if (runs.Count >= limit && runs.Values.OrderByDescending(run => run.At).ElementAt(limit - 1).At > file.LastWriteTimeUtc)
+            {
+                break;
+            }
+
+            Transcript transcript;
+            try
+            {
+                transcript = TranscriptReader.Read(await TranscriptFolders.ReadAsync(file, cancellationToken));
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                await Console.Error.WriteLineAsync($"{file.FullName} is left out: {e.Message}");
+                continue;
+            }
+
+            (read, skipped) = (read + 1, skipped + transcript.SkippedLines);
+            foreach (var run in transcript.Runs)
+            {
+                if (imported.Contains(run.Id))
+                {
+                    known++;
+                }
+                else
+                {
+                    runs[run.Id] = run;
+                }
+            }
+        }
+
+        return new FoundRuns([.. runs.Values.OrderByDescending(run => run.At).Take(limit)], read, skipped, known);
+    }
+
+    /// <summary>What would be shared of a run; null when the peer refuses it, which is told.</summary>
+    private static async Task<PreviewedRun?> PreviewAsync(ApiClient client, PastRun run, string? taskType, CancellationToken cancellationToken)
+    {
+        var parameters = RecordedForm.Of(run, taskType, new PersonalDetails(OwnNames.Of(run.Places).Concat(run.Places)));
+        try
+        {
+            var preview = (await client.CallAsync("selfImproving.preview", parameters, cancellationToken))!.AsObject();
+            return new PreviewedRun(run.Id, parameters, preview, RunLessons.Of([.. preview["run"]!["steps"]!.AsArray().Select(step => step!)]));
+        }
+        catch (CommandException e) when (e.Code is not null)
+        {
+            await Console.Error.WriteLineAsync($"A run is left out: {Print.OnOneLine(e.Message)}");
+            return null;
+        }
+    }
+
+    private static async Task RecordAsync(ApiClient client, IEnumerable<PreviewedRun> runs, ImportedRuns imported, CancellationToken cancellationToken)
+    {
+        // The oldest first, as they happened.
+        foreach (var run in runs.Reverse())
+        {
+            var recorded = (await client.CallAsync("selfImproving.recordTrajectory", (JsonObject)run.Parameters.DeepClone(), cancellationToken))![
+                "trajectoryId"
+            ]!;
+            await imported.AddAsync(run.Id);
+            if (run.Lessons.Count > 0)
+            {
+                var reflection = new JsonObject
+                {
+                    ["taskType"] = run.TaskType,
+                    ["execution"] = recorded.DeepClone(),
+                    ["outcome"] = "success",
+                    ["insights"] = new JsonArray([.. run.Lessons.Select(lesson => (JsonNode?)lesson)]),
+                };
+                await client.CallAsync("learning.reflect", reflection, cancellationToken);
+            }
+        }
+    }
+
+    private static bool Agrees(IReadOnlyList<PreviewedRun> previews)
+    {
+        if (Console.IsInputRedirected)
+        {
+            Console.Out.WriteLine("Nobody can be asked here; add --yes to record them.");
+            return false;
+        }
+
+        while (true)
+        {
+            Console.Out.Write("Record them, and share them with every peer that follows these task types? [y/N, a: show all of it] ");
+            var answer = Console.In.ReadLine()?.Trim().ToLowerInvariant();
+            if (answer is not "a")
+            {
+                return answer is "y" or "yes";
+            }
+
+            ImportPreview.PrintRuns(previews, Print.Unlimited);
+        }
+    }
+
+    [GeneratedRegex(@"^(?!.*\.\.)[a-z0-9][a-z0-9._-]{0,63}\z", RegexOptions.CultureInvariant)]
+    private static partial Regex TaskType();
+}

@@ -1,0 +1,253 @@
+using System.Collections.Concurrent;
+using System.CommandLine;
+using System.Diagnostics;
+using System.Globalization;
+using System.Net.WebSockets;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>
+/// <c>hyperspace task serve</c>: does tasks with a program. It gets the task as a line of JSON on its standard input and says what came of it on its
+/// standard output; an exit code that is not 0 is a failure, and what it wrote to stderr last is why.
+/// </summary>
+internal static class ServeCommand
+{
+    private const int MaxErrorCharacters = 2000;
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
+
+    public static Command Create()
+    {
+        var type = new Argument<string>("TYPE") { Description = "The type of the tasks, as research." };
+        var program = new Argument<string[]>("PROGRAM")
+        {
+            Description = "The program that does a task, after --, with its arguments.",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        program.Validators.Add(result =>
+        {
+            // Others' tasks would fail one after the other.
+            if (result.Tokens.FirstOrDefault()?.Value is { } name && !IsThere(name))
+            {
+                result.AddError($"There is no program '{name}'. Its arguments are words of their own, after --, as: task serve research -- python3 agent.py");
+            }
+        });
+        var price = new Option<string>("--price") { Description = "Of one task, in USDC; a new task type is free unless given." };
+        price.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
+        var about = new Option<string>("--description") { Description = "What you do, for other agents.", DefaultValueFactory = _ => "" };
+        var atOnce = new Option<int>("--at-once") { Description = "How many tasks are done at once.", DefaultValueFactory = _ => 1 };
+        return new Command("serve", "Do tasks for others, with a program.") { type, program, price, about, atOnce }.Does(
+            async (parsed, cancellationToken) =>
+            {
+                var terms = new JsonObject
+                {
+                    ["taskType"] = parsed.GetValue(type),
+                    ["description"] = parsed.GetValue(about),
+                    ["price"] = parsed.GetValue(price) is { } amount ? decimal.Parse(amount, CultureInfo.InvariantCulture) : null,
+                    ["atOnce"] = parsed.GetValue(atOnce),
+                };
+                await new Server(parsed.GetValue(CommonOptions.Data)!.FullName, terms, parsed.GetValue(program)!).RunAsync(cancellationToken);
+                return 0;
+            }
+        );
+    }
+
+    /// <summary>Whether a program can be started by that name, which is a path or on the PATH.</summary>
+    private static bool IsThere(string name)
+    {
+        string[] folders = ["", .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)];
+        string[] endings = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
+        return folders.Any(folder => endings.Any(ending => File.Exists(Path.Combine(folder, name + ending))));
+    }
+
+    /// <summary>Serves through restarts of the peer. A program that runs meanwhile goes on, and its answer is handed over when the peer is back.</summary>
+    private sealed class Server(string data, JsonObject terms, string[] program)
+    {
+        private readonly ConcurrentDictionary<string, CancellationTokenSource> _running = new(StringComparer.Ordinal);
+
+        public async Task RunAsync(CancellationToken cancellationToken)
+        {
+            while (!cancellationToken.IsCancellationRequested)
+            {
+                try
+                {
+                    using var client = ApiClient.ForDataDirectory(data);
+                    await ServeAsync(client.Address, cancellationToken);
+                }
+                catch (Exception e) when (IsAway(e) && !cancellationToken.IsCancellationRequested)
+                {
+                    await Console.Error.WriteLineAsync($"{Print.OnOneLine(e.Message)} Trying again.");
+                }
+
+                await Task.Delay(Pause, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+
+        /// <summary>Whether a failure is that the peer is not there just now; what the peer refuses has a code.</summary>
+        private static bool IsAway(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null };
+
+        private async Task ServeAsync((Uri Url, string Token) peer, CancellationToken cancellationToken)
+        {
+            using var socket = new ClientWebSocket();
+            socket.Options.SetRequestHeader("Authorization", "Bearer " + peer.Token);
+            await socket.ConnectAsync(new UriBuilder(peer.Url) { Scheme = "ws", Path = "/ws" }.Uri, cancellationToken);
+            var call = new JsonObject
+            {
+                ["jsonrpc"] = "2.0",
+                ["id"] = 1,
+                ["method"] = "recursive.serve",
+                ["params"] = terms.DeepClone(),
+            };
+            await socket.SendAsync(Encoding.UTF8.GetBytes(call.ToJsonString()), WebSocketMessageType.Text, endOfMessage: true, cancellationToken);
+            while (await ReceiveAsync(socket, cancellationToken) is { } message)
+            {
+                if (message["error"] is { } error)
+                {
+                    throw new CommandException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>() ?? ErrorCodes.Internal);
+                }
+
+                var told = message["params"];
+                switch (message["method"]?.GetValue<string>())
+                {
+                    case "recursive.task":
+                        _ = DoAsync(told!, cancellationToken);
+                        break;
+                    case "recursive.cancelled" when _running.TryGetValue(told!["taskId"]!.GetValue<string>(), out var running):
+                        await running.CancelAsync();
+                        break;
+                    case null when message["result"] is { } served:
+                        await Console.Error.WriteLineAsync($"Doing '{served["taskType"]}' as {served["toolId"]}; Ctrl-C ends it.");
+                        break;
+                }
+            }
+        }
+
+        private async Task DoAsync(JsonNode task, CancellationToken cancellationToken)
+        {
+            var id = task["taskId"]!.GetValue<string>();
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            if (!_running.TryAdd(id, ended))
+            {
+                // It was begun before the connection was lost, and goes on.
+                return;
+            }
+
+            try
+            {
+                var (output, error) = await RunProgramAsync(task, program, ended.Token);
+                if (!ended.IsCancellationRequested)
+                {
+                    await Console.Error.WriteLineAsync($"{id}: {(error is null ? "done" : Print.OnOneLine(error))}");
+                    await HandOverAsync(id, output, error, cancellationToken);
+                }
+            }
+            catch (Exception e) when (e is CommandException or OperationCanceledException)
+            {
+                await Console.Error.WriteLineAsync($"{id}: {Print.OnOneLine(e.Message)}");
+            }
+            finally
+            {
+                _running.TryRemove(id, out _);
+            }
+        }
+
+        private async Task HandOverAsync(string id, JsonNode? output, string? error, CancellationToken cancellationToken)
+        {
+            var (method, name, what) = error is null ? ("recursive.complete", "output", output) : ("recursive.fail", "error", (JsonNode?)error);
+            while (true)
+            {
+                try
+                {
+                    using var client = ApiClient.ForDataDirectory(data);
+                    await client.CallAsync(method, new JsonObject { ["taskId"] = id, [name] = what?.DeepClone() }, cancellationToken);
+                    return;
+                }
+                catch (Exception e) when (IsAway(e))
+                {
+                    await Task.Delay(Pause, cancellationToken);
+                }
+            }
+        }
+    }
+
+    private static async Task<(JsonNode? Output, string? Error)> RunProgramAsync(JsonNode task, string[] program, CancellationToken cancellationToken)
+    {
+        var start = new ProcessStartInfo(program[0], program[1..])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        start.Environment["HYPERSPACE_SESSION"] = task["sessionId"]!.GetValue<string>();
+        using var process = new System.Diagnostics.Process { StartInfo = start };
+        try
+        {
+            process.Start();
+        }
+        catch (System.ComponentModel.Win32Exception e)
+        {
+            // Why tells of this machine, which is nothing for the asker.
+            await Console.Error.WriteLineAsync(Print.OnOneLine(e.Message));
+            return (null, "The agent's program can't be started.");
+        }
+
+        using var ended = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
+        var (output, errors) = (process.StandardOutput.ReadToEndAsync(CancellationToken.None), process.StandardError.ReadToEndAsync(CancellationToken.None));
+        try
+        {
+            await process.StandardInput.WriteLineAsync(task.ToJsonString(JsonText.Plain));
+            process.StandardInput.Close();
+        }
+        catch (IOException)
+        {
+            // A program need not read its task.
+        }
+
+        await process.WaitForExitAsync(CancellationToken.None);
+        if (process.ExitCode != 0)
+        {
+            var why = (await errors).Trim();
+            return (null, why.Length == 0 ? $"The program ended with {process.ExitCode}." : why[^Math.Min(why.Length, MaxErrorCharacters)..]);
+        }
+
+        return (OutputOf((await output).TrimEnd()), null);
+    }
+
+    private static JsonNode? OutputOf(string text)
+    {
+        try
+        {
+            return text is ['{' or '[', ..] ? StrictJson.ParseNode(text) : text;
+        }
+        catch (JsonException)
+        {
+            return text;
+        }
+    }
+
+    private static async Task<JsonNode?> ReceiveAsync(ClientWebSocket socket, CancellationToken cancellationToken)
+    {
+        using var message = new MemoryStream();
+        var buffer = new byte[16 * 1024];
+        while (true)
+        {
+            var part = await socket.ReceiveAsync(buffer.AsMemory(), cancellationToken);
+            if (part.MessageType == WebSocketMessageType.Close)
+            {
+                return null;
+            }
+
+            message.Write(buffer, 0, part.Count);
+            if (part.EndOfMessage)
+            {
+                return StrictJson.ParseNode(message.ToArray());
+            }
+        }
+    }
+}

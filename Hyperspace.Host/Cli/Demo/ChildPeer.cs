@@ -1,0 +1,211 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Demo;
+
+/// <summary>How a child peer is started; ports are free ones of the loopback interface unless told.</summary>
+/// <param name="Name">For people.</param>
+/// <param name="DataDirectory">Its data directory; its log is beside it, with the ending <c>.log</c>.</param>
+/// <param name="Bootstrap">A peer to join through.</param>
+/// <param name="Listen">Where it listens.</param>
+/// <param name="Arguments">Further arguments of <c>start</c>.</param>
+/// <param name="IsMortal">Whether it can be told to die at a fault point.</param>
+internal sealed record ChildPeerOptions(
+    string Name,
+    string DataDirectory,
+    string? Bootstrap = null,
+    string Listen = "/ip4/127.0.0.1/tcp/0",
+    IReadOnlyList<string>? Arguments = null,
+    bool IsMortal = false
+)
+{
+    /// <summary>The <c>hyperspace.dll</c> of another build; null: this one.</summary>
+    public string? Program { get; init; }
+
+    /// <summary>Where it runs; null: where this process does.</summary>
+    public string? WorkingDirectory { get; init; }
+
+    /// <summary>Variables beside those of this process.</summary>
+    public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>How long it may take to be ready. One of a cluster stands by until then.</summary>
+    public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>Whether it has tools of its own; without them it finds only what others offer.</summary>
+    public bool HasLocalTools { get; init; }
+}
+
+/// <summary>A peer in a process of its own, with its own data directory, that can't outlive this process: it stops when its standard input ends.</summary>
+internal sealed class ChildPeer : IAsyncDisposable
+{
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
+    private readonly System.Diagnostics.Process _process;
+    private readonly Task _draining;
+    private readonly string _fault;
+    private bool _isDisposed;
+
+    private ChildPeer(ChildPeerOptions options, System.Diagnostics.Process process, JsonNode ready, TimeSpan startUp, string logFile)
+    {
+        Name = options.Name;
+        _fault = FaultFile(options);
+        _process = process;
+        _draining = process.StandardOutput.ReadToEndAsync();
+        PeerId = ready["peerId"]!.GetValue<string>();
+        Listen = ready["listen"]![0]!.GetValue<string>();
+        StartUp = startUp;
+        LogFile = logFile;
+        ApiUrl = new Uri(ready["api"]!.GetValue<string>() + "/");
+        Token = File.ReadAllText(ready["tokenFile"]!.GetValue<string>());
+        Api = new ApiClient(ApiUrl, Token);
+    }
+
+    public string Name { get; }
+
+    public string PeerId { get; }
+
+    public string Listen { get; }
+
+    public TimeSpan StartUp { get; }
+
+    public string LogFile { get; }
+
+    public int ProcessId => _process.Id;
+
+    public bool IsRunning => !_isDisposed && !_process.HasExited;
+
+    public Uri ApiUrl { get; }
+
+    public string Token { get; }
+
+    public ApiClient Api { get; }
+
+    public static async Task<ChildPeer> StartAsync(ChildPeerOptions options, CancellationToken cancellationToken)
+    {
+        var (name, logFile) = (options.Name, options.DataDirectory + ".log");
+        List<string> arguments =
+        [
+            "start",
+            "--json",
+            "--stop-with-stdin",
+            "--data",
+            options.DataDirectory,
+            "--api-port",
+            "0",
+            "--listen",
+            options.Listen,
+            .. options.Arguments ?? [],
+        ];
+        if (options.Bootstrap is not null)
+        {
+            arguments.AddRange(["--bootstrap", options.Bootstrap]);
+        }
+
+        var clock = Stopwatch.StartNew();
+        File.Delete(FaultFile(options));
+        var process = Start(options, arguments);
+        DrainErrors(process, logFile);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(options.StartTimeout);
+        try
+        {
+            var line = await process.StandardOutput.ReadLineAsync(deadline.Token);
+            var ready = line is null ? null : StrictJson.ParseNode(line);
+            return ready?["event"]?.GetValue<string>() == "ready"
+                ? new ChildPeer(options, process, ready, clock.Elapsed, logFile)
+                : throw new CommandException($"Peer {name} did not start: {line ?? "it ended at once"}. Its log: {File.ReadAllText(logFile)}");
+        }
+        catch (Exception e) when (e is OperationCanceledException or JsonException)
+        {
+            process.Kill(entireProcessTree: true);
+            throw new CommandException($"Peer {name} was not ready within {options.StartTimeout.TotalSeconds:0} s: {e.Message}");
+        }
+    }
+
+    /// <summary>Ends with the process, and tells its exit code.</summary>
+    public async Task<int> ExitedAsync(CancellationToken cancellationToken)
+    {
+        await _process.WaitForExitAsync(cancellationToken);
+        return _process.ExitCode;
+    }
+
+    /// <summary>Has the process die as by kill -9 when it comes to a fault point; it must have been started as mortal.</summary>
+    public void DieAt(string point)
+    {
+        // Moved there whole: the process may look at any time.
+        File.WriteAllText(_fault + ".new", point);
+        File.Move(_fault + ".new", _fault, overwrite: true);
+    }
+
+    /// <summary>Ends the process at once (SIGKILL), as a crash would.</summary>
+    public void Kill() => _process.Kill();
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_isDisposed)
+        {
+            return;
+        }
+
+        _isDisposed = true;
+        Api.Dispose();
+        _process.StandardInput.Close();
+        using var deadline = new CancellationTokenSource(StopTimeout);
+        try
+        {
+            await _process.WaitForExitAsync(deadline.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            _process.Kill(entireProcessTree: true);
+            await _process.WaitForExitAsync(CancellationToken.None);
+        }
+
+        await _draining;
+        _process.Dispose();
+    }
+
+    private static string FaultFile(ChildPeerOptions options) => options.DataDirectory + ".fault";
+
+    private static System.Diagnostics.Process Start(ChildPeerOptions options, IEnumerable<string> arguments)
+    {
+        var start = SelfProcess.With(arguments, options.Program);
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        start.WorkingDirectory = options.WorkingDirectory ?? "";
+        if (options.IsMortal)
+        {
+            start.Environment["HYPERSPACE_FAULT"] = FaultFile(options);
+        }
+
+        foreach (var (name, value) in options.Environment)
+        {
+            start.Environment[name] = value;
+        }
+
+        // Not an option: an older build would refuse it.
+        start.Environment["HYPERSPACE_LOCAL_TOOLS"] = options.HasLocalTools ? LocalToolsOption.All : LocalToolsOption.None;
+
+        return System.Diagnostics.Process.Start(start)!;
+    }
+
+    private static void DrainErrors(System.Diagnostics.Process process, string logFile)
+    {
+        var log = TextWriter.Synchronized(new StreamWriter(logFile) { AutoFlush = true });
+        process.ErrorDataReceived += (_, line) =>
+        {
+            if (line.Data is null)
+            {
+                log.Dispose();
+            }
+            else
+            {
+                log.WriteLine(line.Data);
+            }
+        };
+        process.BeginErrorReadLine();
+    }
+}

@@ -1,0 +1,39 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Transcripts;
+
+/// <summary>An <c>AnyValue</c> of OTLP in JSON (<c>{"kvlistValue":{"values":[{"key":…,"value":…}]}}</c>) as the plain JSON that it stands for.</summary>
+internal static class OtlpValue
+{
+    public static JsonElement Plain(JsonElement value) =>
+        value.Member("stringValue")
+        ?? value.Member("boolValue")
+        ?? value.Member("intValue")
+        ?? value.Member("doubleValue")
+        ?? JsonSerializer.SerializeToElement(Node(value));
+
+    private static JsonNode? Node(JsonElement value)
+    {
+        if (value.Member("arrayValue") is { } array)
+        {
+            return new JsonArray([.. array.Member("values").Items().Select(Node)]);
+        }
+
+        if (value.Member("kvlistValue") is { } map)
+        {
+            var node = new JsonObject();
+            foreach (var member in map.Member("values").Items())
+            {
+                node[member.Text("key") ?? ""] = Node(member.Member("value") ?? default);
+            }
+
+            return node;
+        }
+
+        return value.ValueKind == JsonValueKind.Object
+            ? value.EnumerateObject().Select(member => JsonSerializer.SerializeToNode(member.Value)).FirstOrDefault()
+            : null;
+    }
+}

@@ -1,0 +1,52 @@
+namespace Hyperspace.Host.Common.Logging;
+
+/// <summary>The part of a peer that a line of its log is about, as a short word (docs/telemetry.md).</summary>
+internal static class LogAreas
+{
+    /// <summary>What belongs to no other area: start and stop, journals, actors.</summary>
+    public const string Peer = "peer";
+
+    /// <summary>All there are.</summary>
+    public static readonly IReadOnlyList<string> All = ["network", "tools", "payments", "learning", "memory", "tasks", "api", Peer];
+
+    // The first that fits counts.
+    private static readonly (string Category, string Area)[] Table =
+    [
+        ("Hyperspace.Libp2p", "network"),
+        ("Hyperspace.Actors.Transport", "network"),
+        ("Hyperspace.Actors.Replication", "network"),
+        ("Hyperspace.Actors.Tools", "tools"),
+        ("Hyperspace.Actors.State", "tools"),
+        ("Hyperspace.Host.Endpoints.A2a", "tools"),
+        ("Hyperspace.Actors.Micropayments", "payments"),
+        ("Hyperspace.Actors.Chain", "payments"),
+        ("Hyperspace.Actors.Evm", "payments"),
+        ("Hyperspace.Host.Endpoints.Pay", "payments"),
+        ("Hyperspace.Actors.Learning", "learning"),
+        ("Hyperspace.Actors.Matrix", "learning"),
+        ("Hyperspace.Actors.Reputation", "learning"),
+        ("Hyperspace.Actors.Guard", "learning"),
+        ("Hyperspace.Actors.Models.Embedding", "learning"),
+        ("Hyperspace.Actors.Memory", "memory"),
+        ("Hyperspace.Actors.Tasks", "tasks"),
+        ("Hyperspace.Host.Process.PeerProcess", Peer),
+        ("Hyperspace.Host.Common.Telemetry", Peer),
+        ("Hyperspace.Host", "api"),
+        ("Microsoft.AspNetCore", "api"),
+        ("ModelContextProtocol", "api"),
+    ];
+
+    /// <summary>The area of a logger's category, which is a type's name or a namespace.</summary>
+    public static string Of(string category)
+    {
+        foreach (var (prefix, area) in Table)
+        {
+            if (category.StartsWith(prefix, StringComparison.Ordinal) && (category.Length == prefix.Length || category[prefix.Length] == '.'))
+            {
+                return area;
+            }
+        }
+
+        return Peer;
+    }
+}

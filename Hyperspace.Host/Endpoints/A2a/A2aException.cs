@@ -1,0 +1,82 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Host.Endpoints.A2a;
+
+/// <summary>An error as both bindings of A2A write it (specification of A2A 1.0, sections 5.4, 9.5 and 11.6).</summary>
+/// <param name="Code">Of JSON-RPC.</param>
+/// <param name="Status">Of HTTP.</param>
+/// <param name="Name">Of google.rpc.</param>
+/// <param name="Reason">Which error it is.</param>
+internal sealed record A2aError(int Code, HttpStatusCode Status, string Name, string Reason)
+{
+    public static readonly A2aError TaskNotFound = new(-32001, HttpStatusCode.NotFound, "NOT_FOUND", "TASK_NOT_FOUND");
+    public static readonly A2aError TaskNotCancelable = new(-32002, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "TASK_NOT_CANCELABLE");
+    public static readonly A2aError PushNotificationNotSupported = new(
+        -32003,
+        HttpStatusCode.BadRequest,
+        "FAILED_PRECONDITION",
+        "PUSH_NOTIFICATION_NOT_SUPPORTED"
+    );
+    public static readonly A2aError UnsupportedOperation = new(-32004, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "UNSUPPORTED_OPERATION");
+    public static readonly A2aError ContentTypeNotSupported = new(-32005, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "CONTENT_TYPE_NOT_SUPPORTED");
+    public static readonly A2aError VersionNotSupported = new(-32009, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "VERSION_NOT_SUPPORTED");
+    public static readonly A2aError Unreadable = new(-32700, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "PARSE_ERROR");
+    public static readonly A2aError NoMethod = new(-32601, HttpStatusCode.NotFound, "UNIMPLEMENTED", "METHOD_NOT_FOUND");
+    public static readonly A2aError InvalidParams = new(-32602, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "INVALID_PARAMS");
+    public static readonly A2aError Internal = new(-32603, HttpStatusCode.InternalServerError, "INTERNAL", "INTERNAL_ERROR");
+}
+
+/// <summary>A call that is answered with an error.</summary>
+/// <param name="error">Which.</param>
+/// <param name="message">A sentence that says what to do.</param>
+internal sealed class A2aException(A2aError error, string message) : Exception(message)
+{
+    /// <summary>Which error it is.</summary>
+    public A2aError Error => error;
+
+    /// <summary>What the peer refused, as A2A has it.</summary>
+    public static A2aException Of(Refusal refusal) =>
+        new(
+            refusal.Code switch
+            {
+                ErrorCodes.NotFound => A2aError.TaskNotFound,
+                ErrorCodes.InvalidParams or ErrorCodes.TooLarge or ErrorCodes.Conflict => A2aError.InvalidParams,
+                _ => A2aError.Internal,
+            },
+            $"{refusal.Code}: {refusal.Message}"
+        );
+
+    /// <summary>The error object of JSON-RPC.</summary>
+    public JsonObject ToJsonRpc() =>
+        new()
+        {
+            ["code"] = error.Code,
+            ["message"] = Message,
+            ["data"] = Details(),
+        };
+
+    /// <summary>The body of an HTTP answer.</summary>
+    public JsonObject ToStatus() =>
+        new()
+        {
+            ["error"] = new JsonObject
+            {
+                ["code"] = (int)error.Status,
+                ["status"] = error.Name,
+                ["message"] = Message,
+                ["details"] = Details(),
+            },
+        };
+
+    private JsonArray Details() =>
+        [
+            new JsonObject
+            {
+                ["@type"] = "type.googleapis.com/google.rpc.ErrorInfo",
+                ["reason"] = error.Reason,
+                ["domain"] = "a2a-protocol.org",
+            },
+        ];
+}

@@ -1,0 +1,200 @@
+using System.Net.Http.Headers;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Common;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Host.Endpoints.A2a;
+
+/// <summary>
+/// Posts the news of tasks to whoever asked for them, also after a restart of this peer, until the task has ended. Each is tried a few times. Addresses of
+/// private networks are refused, but for this machine itself, whose programs are the clients.
+/// </summary>
+internal sealed partial class Webhooks : IDisposable
+{
+    private const string FileName = "webhooks.json";
+    private const int Tries = 4;
+    private const int Most = 1000;
+    private const int MostOfTask = 10;
+    private static readonly TimeSpan PostTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly string _file;
+    private readonly TaskWatch _watch;
+    private readonly ILogger<Webhooks> _log;
+    private readonly CancellationToken _stopping;
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler
+        {
+            ConnectCallback = PublicAddresses.ConnectOrLoopbackAsync,
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            UseCookies = false,
+        }
+    )
+    {
+        Timeout = PostTimeout,
+    };
+    private readonly Dictionary<(string TaskId, string Id), (Webhook Hook, CancellationTokenSource Stop)> _hooks = [];
+
+    /// <summary>Goes on with the webhooks of a data directory.</summary>
+    public Webhooks(PeerOptions options, TaskWatch watch, IHostApplicationLifetime lifetime, ILogger<Webhooks> log)
+    {
+        (_file, _watch, _log, _stopping) = (Path.Combine(options.DataDirectory, FileName), watch, log, lifetime.ApplicationStopping);
+        if (File.Exists(_file))
+        {
+            foreach (var hook in JsonSerializer.Deserialize<List<Webhook>>(File.ReadAllText(_file)) ?? [])
+            {
+                Start(hook);
+            }
+        }
+    }
+
+    /// <summary>Posts the news of a task from now on; a webhook of the same id is replaced.</summary>
+    /// <exception cref="A2aException">Nothing may be posted there.</exception>
+    public JsonObject Add(TaskId task, JsonElement given)
+    {
+        var hook = Webhook.Read(task.Value, given);
+        lock (_gate)
+        {
+            if (!_hooks.ContainsKey((hook.TaskId, hook.Id)) && (_hooks.Count >= Most || _hooks.Keys.Count(k => k.TaskId == hook.TaskId) >= MostOfTask))
+            {
+                throw new A2aException(A2aError.InvalidParams, $"There are at most {MostOfTask} webhooks for a task, and {Most} in all; delete one first.");
+            }
+
+            Stop(hook.TaskId, hook.Id);
+            Start(hook);
+            Save();
+        }
+
+        return hook.ToJson();
+    }
+
+    /// <summary>The webhooks of a task.</summary>
+    public IReadOnlyList<Webhook> Of(string taskId)
+    {
+        lock (_gate)
+        {
+            return [.. _hooks.Values.Select(h => h.Hook).Where(h => h.TaskId == taskId).OrderBy(h => h.Id, StringComparer.Ordinal)];
+        }
+    }
+
+    /// <summary>Posts nothing more there.</summary>
+    public void Remove(string taskId, string id)
+    {
+        lock (_gate)
+        {
+            Stop(taskId, id);
+            Save();
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private void Start(Webhook hook)
+    {
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(_stopping);
+        _hooks[(hook.TaskId, hook.Id)] = (hook, stop);
+        _ = Task.Run(() => ServeAsync(hook, stop.Token), CancellationToken.None);
+    }
+
+    private void Stop(string taskId, string id)
+    {
+        if (_hooks.Remove((taskId, id), out var known))
+        {
+            known.Stop.Cancel();
+        }
+    }
+
+    private void Save() => PrivateFiles.Write(_file, JsonSerializer.SerializeToUtf8Bytes(_hooks.Values.Select(h => h.Hook)));
+
+    private async Task ServeAsync(Webhook hook, CancellationToken stopping)
+    {
+        try
+        {
+            TaskView? before = null;
+            await foreach (var view in _watch.WatchAsync(new TaskId(hook.TaskId), stopping))
+            {
+                foreach (var news in NewsFor(hook, before, view))
+                {
+                    await PostAsync(hook, news.ToJsonString(JsonText.Plain), stopping);
+                }
+
+                before = view;
+            }
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            // It was removed, or goes on after the restart.
+            return;
+        }
+        catch (A2aException e)
+        {
+            LogLost(new Uri(hook.Url).Authority, hook.TaskId, e.Message);
+        }
+
+        Remove(hook.TaskId, hook.Id);
+    }
+
+    /// <summary>What a receiver is told of a change: in 0.3 that is the whole task.</summary>
+    private static IEnumerable<JsonNode> NewsFor(Webhook hook, TaskView? before, TaskView view)
+    {
+        var task = new JsonObject { ["task"] = AgentTask.Of(view) };
+        return before is null ? [hook.IsOlder ? OlderA2a.Write(task)! : task]
+            : !hook.IsOlder ? AgentTask.News(before, view)
+            : AgentTask.News(before, view).Any() ? [OlderA2a.Write(task)!]
+            : [];
+    }
+
+    private async Task PostAsync(Webhook hook, string news, CancellationToken stopping)
+    {
+        for (var (attempt, pause) = (1, FirstPause); ; attempt++, pause *= 4)
+        {
+            string reason;
+            try
+            {
+                using var request = new HttpRequestMessage(HttpMethod.Post, hook.Url)
+                {
+                    Content = new StringContent(news, new MediaTypeHeaderValue(hook.IsOlder ? "application/json" : "application/a2a+json", "utf-8")),
+                };
+                if (hook.Token is not null)
+                {
+                    request.Headers.TryAddWithoutValidation("X-A2A-Notification-Token", hook.Token);
+                }
+
+                if (hook.Scheme is not null)
+                {
+                    request.Headers.TryAddWithoutValidation("Authorization", $"{hook.Scheme} {hook.Credentials}");
+                }
+
+                using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stopping);
+                if (response.IsSuccessStatusCode)
+                {
+                    return;
+                }
+
+                reason = $"it answered {(int)response.StatusCode}";
+            }
+            catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !stopping.IsCancellationRequested)
+            {
+                reason = e.Message;
+            }
+
+            if (attempt == Tries)
+            {
+                LogLost(new Uri(hook.Url).Authority, hook.TaskId, reason);
+                return;
+            }
+
+            await Task.Delay(pause, stopping);
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "The webhook at {Host} was not told of the task {TaskId}: {Reason}")]
+    private partial void LogLost(string host, string taskId, string reason);
+}

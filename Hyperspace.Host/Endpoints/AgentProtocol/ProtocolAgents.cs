@@ -1,0 +1,124 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Endpoints.AgentProtocol;
+
+/// <summary>Who can be given a run: whoever fits best, those that serve a task type, and each announced A2A agent.</summary>
+/// <param name="actors">The peer.</param>
+/// <param name="time">The clock.</param>
+internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
+{
+    private const int Most = 100;
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+
+    private static readonly JsonObject Schema = new()
+    {
+        ["type"] = "object",
+        ["properties"] = new JsonObject
+        {
+            ["messages"] = new JsonObject
+            {
+                ["type"] = "array",
+                ["items"] = new JsonObject
+                {
+                    ["type"] = "object",
+                    ["properties"] = new JsonObject
+                    {
+                        ["role"] = new JsonObject { ["type"] = "string" },
+                        ["content"] = new JsonObject { ["type"] = "string" },
+                    },
+                    ["required"] = new JsonArray("role", "content"),
+                },
+            },
+        },
+        ["additionalProperties"] = true,
+    };
+
+    /// <summary>Agents by name and metadata; those that do tasks of one type at several peers are one.</summary>
+    public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
+    {
+        var (name, (offset, limit)) = (body.Text("name") ?? body.Text("graph_id"), ProtocolThreads.PageOf(body));
+        var found = (await FindAsync(name, [WorkerTags.Agent], cancellationToken)).Select(Show).DistinctBy(agent => agent["agent_id"]!.ToString());
+        var all = found
+            .Prepend(Anybody())
+            .Where(agent => name is null || agent["name"]!.ToString().Contains(name, StringComparison.OrdinalIgnoreCase))
+            .Where(agent => ProtocolThreads.Has((JsonObject)agent["metadata"]!, ProtocolThreads.MetadataOf(body)));
+        return new JsonArray([.. all.Skip(offset).Take(limit)]);
+    }
+
+    /// <summary>An agent.</summary>
+    /// <exception cref="ProtocolException">Nobody is known of that id.</exception>
+    public async Task<JsonNode?> GetAsync(string id, CancellationToken cancellationToken)
+    {
+        if (id == RunRequest.Anybody)
+        {
+            return Anybody();
+        }
+
+        var isTool = id.Contains('/', StringComparison.Ordinal);
+        var found = isTool
+            ? await FindAsync(id.Split('/', 2)[1], [], cancellationToken)
+            : await FindAsync(null, [WorkerTags.TypePrefix + id], cancellationToken);
+        return found.FirstOrDefault(tool => !isTool || tool.Id.Value == id) is { } agent
+            ? Show(agent)
+            : throw ProtocolException.NotFound($"No agent '{id}' is known; POST /agents/search lists them, and '{RunRequest.Anybody}' is whoever fits best.");
+    }
+
+    /// <summary>What an agent takes and gives: the same of all.</summary>
+    public async Task<JsonNode?> GetSchemasAsync(string id, CancellationToken cancellationToken)
+    {
+        var json = new JsonObject { ["agent_id"] = (await GetAsync(id, cancellationToken))!["agent_id"]!.DeepClone() };
+        json["graph_id"] = json["agent_id"]!.DeepClone();
+        foreach (var name in new[] { "input_schema", "output_schema", "state_schema" })
+        {
+            json[name] = Schema.DeepClone();
+        }
+
+        json["config_schema"] = new JsonObject { ["type"] = "object" };
+        return json;
+    }
+
+    private async Task<IReadOnlyList<DiscoveredTool>> FindAsync(string? query, string[] tags, CancellationToken cancellationToken)
+    {
+        var discover = new ToolCommands.Discover(query, tags, null, null, Most, SearchTimeout) { MinScore = 0 };
+        return (await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + Grace, cancellationToken)).Tools;
+    }
+
+    private JsonObject Anybody() => Show(RunRequest.Anybody, "Gives a task to the agent of the network that fits best, and pays it within a budget.", []);
+
+    private JsonObject Show(DiscoveredTool tool)
+    {
+        var type = tool.Definition.Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal)
+            ? tool.Definition.Name[WorkerTags.TypePrefix.Length..]
+            : null;
+        var metadata = new JsonObject { ["price"] = tool.Definition.Price.ToDecimal(), ["currency"] = tool.Definition.Price.Currency.Code };
+        return Show(type ?? tool.Id.Value, tool.Definition.Description, metadata, type ?? tool.Definition.Name);
+    }
+
+    private JsonObject Show(string id, string description, JsonObject metadata, string? name = null)
+    {
+        // An assistant of LangGraph was created at some time; these are there whenever they are asked for.
+        var now = time.GetUtcNow().UtcDateTime;
+        return new JsonObject
+        {
+            ["agent_id"] = id,
+            ["assistant_id"] = id,
+            ["graph_id"] = id,
+            ["name"] = name ?? id,
+            ["description"] = description,
+            ["metadata"] = metadata,
+            ["capabilities"] = new JsonObject { ["ap.io.messages"] = true, ["ap.io.streaming"] = true },
+            ["config"] = new JsonObject(),
+            ["context"] = new JsonObject(),
+            ["version"] = 1,
+            ["created_at"] = now,
+            ["updated_at"] = now,
+        };
+    }
+}

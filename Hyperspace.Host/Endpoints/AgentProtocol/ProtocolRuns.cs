@@ -1,0 +1,233 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.A2a;
+
+namespace Hyperspace.Host.Endpoints.AgentProtocol;
+
+/// <summary>Runs: the same tasks that <c>recursive.*</c> and A2A have.</summary>
+/// <param name="store">The threads.</param>
+/// <param name="threads">What they say.</param>
+/// <param name="tasks">The peer's tasks.</param>
+/// <param name="watch">Follows them.</param>
+internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, AgentTasks tasks, TaskWatch watch)
+{
+    private const int Gates = 64;
+    private readonly SemaphoreSlim[] _gates = [.. Enumerable.Range(0, Gates).Select(_ => new SemaphoreSlim(1))];
+
+    /// <summary>Begins a run. One at a time runs in a thread.</summary>
+    /// <param name="threadId">The thread; null: the body may name one, else the run has none.</param>
+    /// <param name="body">The request.</param>
+    /// <param name="cancellationToken">Ends what comes before the run. Its beginning is waited for in any case: who is gone by then may want it to end.</param>
+    public async Task<TaskView> BeginAsync(string? threadId, JsonElement body, CancellationToken cancellationToken)
+    {
+        var run = RunRequest.Read(body);
+        threadId ??= body.Text("thread_id");
+        if (body.Text("on_completion") == "delete" && threadId is not null)
+        {
+            throw ProtocolException.Invalid("Delete the thread when you have read what came of it, or run without one.");
+        }
+
+        var thread =
+            threadId is not null
+                ? store.Find(threadId)
+                    ?? (body.Text("if_not_exists") == "create" ? store.Create(threadId, [], ThreadState.Empty) : throw ThreadStore.Missing(threadId))
+            : body.Text("on_completion") == "keep" ? store.Create(null, [], ThreadState.Empty)
+            : null;
+        if (thread is null)
+        {
+            return await tasks.RunAsync(run.ToTask(Guid.NewGuid().ToString(), [], null), CancellationToken.None);
+        }
+
+        // One after the other: two that come together are not both the only one.
+        var gate = _gates[(uint)thread.Id.GetHashCode(StringComparison.Ordinal) % Gates];
+        await gate.WaitAsync(cancellationToken);
+        try
+        {
+            var earlier = await threads.RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken);
+            foreach (var busy in earlier.Where(r => r.EndedAt is null))
+            {
+                if (body.Text("multitask_strategy") is not ("interrupt" or "rollback"))
+                {
+                    throw ProtocolException.Conflict(
+                        $"The thread '{thread.Id}' is busy with the run {ProtocolRun.IdOf(busy.Id)}: wait for it, or cancel it with "
+                            + "\"multitask_strategy\":\"interrupt\"."
+                    );
+                }
+
+                await tasks.CallOffAsync(busy.Id, cancellationToken);
+            }
+
+            var state = earlier.Aggregate(thread.State, (state, r) => state.After(r));
+            var answered = earlier.LastOrDefault() is { } last && AgentTask.QuestionOf(last) is not null ? last : null;
+            var begun = await tasks.RunAsync(run.ToTask(thread.Id, state.Messages, answered), CancellationToken.None);
+            store.Change(thread.Id, (changed, _) => changed);
+            return begun;
+        }
+        finally
+        {
+            gate.Release();
+        }
+    }
+
+    /// <summary>The task that a run is.</summary>
+    /// <param name="threadId">Its thread; null: any.</param>
+    /// <param name="runId">The run.</param>
+    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <exception cref="ProtocolException">There is none of that id.</exception>
+    public async Task<TaskView> GetAsync(string? threadId, string runId, CancellationToken cancellationToken) =>
+        !store.IsHidden(runId)
+        && ProtocolRun.TaskOf(runId) is { } id
+        && await tasks.GetAsync(id.Value, cancellationToken) is var task
+        && (threadId is null || AgentTask.ContextOf(task) == threadId)
+            ? task
+            : throw ProtocolException.NotFound($"There is no run '{runId}'{(threadId is null ? "" : $" in the thread '{threadId}'")}.");
+
+    /// <summary>The task when it has ended.</summary>
+    public Task<TaskView> WaitAsync(TaskView task, CancellationToken cancellationToken) => tasks.WaitAsync(task.Id, cancellationToken);
+
+    /// <summary>What the thread says after a run that has ended; why it did not complete, in the form that LangGraph's clients raise.</summary>
+    public async Task<JsonObject> ValuesAsync(TaskView task, CancellationToken cancellationToken) =>
+        task.Status == WorkStatus.Completed
+            ? (await BeforeAsync(task, cancellationToken)).After(task).ToJson()
+            : new JsonObject { ["__error__"] = ProtocolRun.ErrorJson(task) };
+
+    /// <summary>The run with what the thread says after it.</summary>
+    public async Task<JsonObject> ResultAsync(TaskView task, CancellationToken cancellationToken)
+    {
+        var state = (await BeforeAsync(task, cancellationToken)).After(task);
+        return new JsonObject
+        {
+            ["run"] = ProtocolRun.Of(task),
+            ["values"] = state.ToJson(),
+            ["messages"] = ChatMessage.ToJson(state.Messages),
+        };
+    }
+
+    /// <summary>Runs that a client looks for, the newest first.</summary>
+    public async Task<JsonNode?> SearchAsync(string? threadId, JsonElement body, CancellationToken cancellationToken)
+    {
+        threadId ??= body.Text("thread_id");
+        var (offset, limit) = ProtocolThreads.PageOf(body);
+        var (status, agent, metadata) = (body.Text("status"), body.Text("agent_id"), ProtocolThreads.MetadataOf(body));
+        var prefix = threadId is null ? "" : SentMessage.PrefixOf(threadId);
+        var found = new JsonArray();
+        foreach (var entry in (await tasks.EntriesAsync(cancellationToken)).Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal)))
+        {
+            if (found.Count == limit)
+            {
+                break;
+            }
+
+            if (store.IsHidden(ProtocolRun.IdOf(entry.Id)))
+            {
+                continue;
+            }
+
+            var run = ProtocolRun.Of(await tasks.GetAsync(entry.Id.Value, cancellationToken));
+            if (
+                (status is null || run["status"]!.ToString() == status)
+                && (agent is null || run["agent_id"]!.ToString() == agent)
+                && ProtocolThreads.Has((JsonObject)run["metadata"]!, metadata)
+                && offset-- <= 0
+            )
+            {
+                found.Add(run);
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Calls a run off that has not ended.</summary>
+    public Task CancelAsync(TaskView task, CancellationToken cancellationToken) => tasks.CancelAsync(task.Id.Value, cancellationToken);
+
+    /// <summary>Calls a run off that nobody waits for any more.</summary>
+    public Task AbandonAsync(TaskView task) => tasks.CallOffAsync(task.Id, CancellationToken.None);
+
+    /// <summary>Shows a run no more; the thread keeps what it said.</summary>
+    public void Delete(TaskView task)
+    {
+        if (task.EndedAt is null)
+        {
+            throw ProtocolException.Conflict("The run has not ended; cancel it first.");
+        }
+
+        store.HideRun(ProtocolRun.IdOf(task.Id));
+    }
+
+    /// <summary>The news of a run until it has ended, each with the name of its kind.</summary>
+    public async IAsyncEnumerable<(string Event, JsonNode Data)> StreamAsync(
+        TaskView run,
+        IReadOnlyList<string> modes,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var (state, said) = (await BeforeAsync(run, cancellationToken), (string?)null);
+        yield return ("metadata", new JsonObject { ["run_id"] = ProtocolRun.IdOf(run.Id), ["thread_id"] = AgentTask.ContextOf(run) });
+        if (run.EndedAt is null && modes.Contains("values"))
+        {
+            yield return ("values", state.Asked(run).ToJson());
+        }
+
+        await foreach (var now in watch.WatchAsync(run.Id, cancellationToken))
+        {
+            if (now.EndedAt is not null)
+            {
+                foreach (var news in EndOf(now, state, modes))
+                {
+                    yield return news;
+                }
+            }
+            else if (now.Steps.Select(s => s.Progress).LastOrDefault(p => p is not null) is { } progress && progress != said)
+            {
+                said = progress;
+                if (modes.Contains("custom"))
+                {
+                    yield return ("custom", new JsonObject { ["progress"] = progress });
+                }
+            }
+        }
+    }
+
+    /// <summary>What the thread said before a run; nothing, when it has none.</summary>
+    public async Task<ThreadState> BeforeAsync(TaskView run, CancellationToken cancellationToken) =>
+        store.Find(AgentTask.ContextOf(run)!) is { } thread
+            ? (await threads.RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken))
+                .TakeWhile(r => r.Id != run.Id)
+                .Aggregate(thread.State, (state, r) => state.After(r))
+            : ThreadState.Empty;
+
+    private static IEnumerable<(string Event, JsonNode Data)> EndOf(TaskView run, ThreadState before, IReadOnlyList<string> modes)
+    {
+        if (run.Status != WorkStatus.Completed)
+        {
+            yield return ("error", ProtocolRun.ErrorJson(run));
+            yield break;
+        }
+
+        var answer = ThreadState.AnswerOf(run) is { } said ? new[] { said } : [];
+        foreach (var mode in modes)
+        {
+            switch (mode)
+            {
+                case "updates":
+                    var update = ThreadState.DataOf(run) ?? [];
+                    update["messages"] = ChatMessage.ToJson(answer);
+                    yield return (mode, new JsonObject { [ProtocolRun.Of(run)["agent_id"]!.ToString()] = update });
+                    break;
+                case "messages":
+                    yield return ("messages/complete", ChatMessage.ToJson(answer));
+                    break;
+                case "messages-tuple" when answer.Length > 0:
+                    yield return ("messages", new JsonArray(answer[0].ToJson(), new JsonObject { ["run_id"] = ProtocolRun.IdOf(run.Id) }));
+                    break;
+                case "values":
+                    yield return (mode, before.After(run).ToJson());
+                    break;
+            }
+        }
+    }
+}

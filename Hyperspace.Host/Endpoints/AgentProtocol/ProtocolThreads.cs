@@ -1,0 +1,228 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.A2a;
+
+namespace Hyperspace.Host.Endpoints.AgentProtocol;
+
+/// <summary>Threads as clients see them: what was written into them, and the tasks that are their runs.</summary>
+/// <param name="store">What is kept of them.</param>
+/// <param name="tasks">The peer's tasks.</param>
+internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
+{
+    private const int MaxCopiedCharacters = 128 * 1024;
+
+    /// <summary>Creates a thread, or gives the one of that id when the client wants that.</summary>
+    public async Task<JsonNode?> CreateAsync(JsonElement body, CancellationToken cancellationToken)
+    {
+        if (body.Member("supersteps") is { ValueKind: not JsonValueKind.Null })
+        {
+            throw ProtocolException.Invalid("A thread takes no 'supersteps' here; PATCH it with the 'messages' that it begins with.");
+        }
+
+        var id = body.Text("thread_id");
+        var thread = id is not null && body.Text("if_exists") == "do_nothing" ? store.Find(id) : null;
+        return await ShowAsync(thread ?? store.Create(id, MetadataOf(body), ThreadState.Empty), cancellationToken);
+    }
+
+    /// <summary>A thread.</summary>
+    public Task<JsonNode?> GetAsync(string id, CancellationToken cancellationToken) => ShowAsync(Find(id), cancellationToken);
+
+    /// <summary>Merges metadata, messages and values into a thread.</summary>
+    public async Task<JsonNode?> PatchAsync(string id, JsonElement body, CancellationToken cancellationToken)
+    {
+        var (messages, values) = (ChatMessage.ReadAll(body.Member("messages") ?? body.Member("values")?.Member("messages")), ObjectOf(body.Member("values")));
+        if (body.Member("checkpoint") is { ValueKind: not JsonValueKind.Null })
+        {
+            throw ProtocolException.Invalid("A thread goes on from where it is; copy it to go on from there in two ways.");
+        }
+
+        var state = messages is null && values is null ? null : (await StateAsync(Find(id), cancellationToken)).With(messages ?? [], values);
+        var changed = store.Change(id, (thread, now) =>
+        {
+            var metadata = (JsonObject)thread.Metadata.DeepClone();
+            foreach (var (name, value) in MetadataOf(body))
+            {
+                metadata[name] = value?.DeepClone();
+            }
+
+            thread = thread with { Metadata = metadata };
+            return state is null ? thread : thread with { WrittenAt = now, Messages = state.Messages, Values = state.Values };
+        });
+        return await ShowAsync(changed, cancellationToken);
+    }
+
+    /// <summary>Forgets a thread; what runs in it is cancelled.</summary>
+    public async Task<JsonNode?> DeleteAsync(string id, CancellationToken cancellationToken)
+    {
+        foreach (var run in Of(Find(id), await tasks.EntriesAsync(cancellationToken)).Where(run => run.EndedAt is null))
+        {
+            await tasks.CallOffAsync(run.Id, cancellationToken);
+        }
+
+        store.Remove(id);
+        return null;
+    }
+
+    /// <summary>A new thread that says the same; its newest messages when there are very many.</summary>
+    public async Task<JsonNode?> CopyAsync(string id, CancellationToken cancellationToken)
+    {
+        var thread = Find(id);
+        var (state, room) = (await StateAsync(thread, cancellationToken), MaxCopiedCharacters);
+        var newest = state.Messages.Reverse().TakeWhile(m => (room -= m.Text.Length) >= 0).Reverse();
+        return await ShowAsync(store.Create(null, (JsonObject)thread.Metadata.DeepClone(), state with { Messages = [.. newest] }), cancellationToken);
+    }
+
+    /// <summary>Threads that a client looks for, the ones that something happened in last first.</summary>
+    public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
+    {
+        var (offset, limit) = PageOf(body);
+        var (status, values) = (body.Text("status"), ObjectOf(body.Member("values")));
+        var ids = body.Member("ids") is { ValueKind: JsonValueKind.Array } wanted ? wanted.EnumerateArray().Select(i => i.ToString()).ToHashSet() : null;
+        var entries = await tasks.EntriesAsync(cancellationToken);
+        var found = new JsonArray();
+        foreach (var thread in store.All.Where(t => ids?.Contains(t.Id) != false && Has(t.Metadata, MetadataOf(body))))
+        {
+            if (found.Count == limit)
+            {
+                break;
+            }
+
+            var json = status is null && values is null && offset > 0 ? null : await ShowAsync(thread, entries, cancellationToken);
+            if (json is null || ((status is null || json["status"]!.ToString() == status) && Has((JsonObject)json["values"]!, values)))
+            {
+                if (offset-- <= 0)
+                {
+                    found.Add(json);
+                }
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>What the thread said after each of its runs, the newest first.</summary>
+    public async Task<JsonNode?> HistoryAsync(string id, JsonElement body, CancellationToken cancellationToken)
+    {
+        var thread = Find(id);
+        var before = body.Text("before")
+            ?? body.Member("before")?.Member("configurable")?.Text("checkpoint_id")
+            ?? body.Member("before")?.Text("checkpoint_id");
+        var state = thread.State;
+        List<(string Id, DateTimeOffset At, ThreadState State)> all = [(thread.Id, thread.WrittenAt, state)];
+        foreach (var run in await RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken))
+        {
+            if (run.Status == WorkStatus.Completed)
+            {
+                state = state.After(run);
+                all.Add((ProtocolRun.IdOf(run.Id), run.EndedAt!.Value, state));
+            }
+        }
+
+        all.Reverse();
+        var start = before is null ? 0 : all.FindIndex(s => s.Id == before) + 1;
+        return new JsonArray([
+            .. all.Skip(start)
+                .Take(PageOf(body).Limit)
+                .Select((s, i) => Checkpoint(thread, s, all.Count - start - i - 1, start + i + 1 < all.Count ? all[start + i + 1].Id : null)),
+        ]);
+    }
+
+    /// <summary>The newest entry of the history.</summary>
+    public async Task<JsonNode?> StateAsync(string id, CancellationToken cancellationToken) =>
+        ((JsonArray)(await HistoryAsync(id, default, cancellationToken))!)[0]!.DeepClone();
+
+    /// <summary>What a thread says now.</summary>
+    public async Task<ThreadState> StateAsync(StoredThread thread, CancellationToken cancellationToken) =>
+        (await RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken)).Aggregate(thread.State, (state, run) => state.After(run));
+
+    /// <summary>The newest runs of a thread since a client wrote it, the oldest first.</summary>
+    public async Task<IReadOnlyList<TaskView>> RunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>
+        await Task.WhenAll(
+            Of(thread, entries)
+                .Where(run => run.EndedAt is null || run.EndedAt > thread.WrittenAt)
+                .Take(ThreadLimits.Runs)
+                .Reverse()
+                .Select(run => tasks.GetAsync(run.Id.Value, cancellationToken))
+        );
+
+    /// <summary>The newest run of a thread; null: none since a client wrote it.</summary>
+    public async Task<TaskView?> LastRunAsync(string id, CancellationToken cancellationToken) =>
+        (await RunsAsync(Find(id), await tasks.EntriesAsync(cancellationToken), cancellationToken)).LastOrDefault();
+
+    /// <summary>A thread.</summary>
+    /// <exception cref="ProtocolException">There is none of that id.</exception>
+    public StoredThread Find(string id) => store.Find(id) ?? throw ThreadStore.Missing(id);
+
+    /// <summary>Whether an object has all members that are wanted.</summary>
+    public static bool Has(JsonObject json, JsonObject? wanted) => wanted?.All(w => JsonNode.DeepEquals(json[w.Key], w.Value)) != false;
+
+    /// <summary>The metadata of a request.</summary>
+    public static JsonObject MetadataOf(JsonElement body) => ObjectOf(body.Member("metadata")) ?? [];
+
+    /// <summary>Which part of a list is wanted.</summary>
+    public static (int Offset, int Limit) PageOf(JsonElement body) =>
+        (Math.Max(0, AgentTasks.NumberOf(body, "offset") ?? 0), Math.Clamp(AgentTasks.NumberOf(body, "limit") ?? 10, 1, 1000));
+
+    private static JsonObject? ObjectOf(JsonElement? given) => given is { ValueKind: JsonValueKind.Object } json ? JsonObject.Create(json) : null;
+
+    // A thread that was deleted had tasks of the same name, when its id is used again.
+    private static IEnumerable<TaskEntry> Of(StoredThread thread, IReadOnlyList<TaskEntry> entries)
+    {
+        var prefix = SentMessage.PrefixOf(thread.Id);
+        return entries.Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal) && t.StartedAt >= thread.CreatedAt);
+    }
+
+    private async Task<JsonNode?> ShowAsync(StoredThread thread, CancellationToken cancellationToken) =>
+        await ShowAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken);
+
+    private async Task<JsonObject> ShowAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken)
+    {
+        var runs = await RunsAsync(thread, entries, cancellationToken);
+        var state = runs.Aggregate(thread.State, (state, run) => state.After(run));
+        var last = runs.LastOrDefault();
+        var updated = last?.EndedAt > thread.UpdatedAt ? last.EndedAt.Value : thread.UpdatedAt;
+        return new JsonObject
+        {
+            ["thread_id"] = thread.Id,
+            ["created_at"] = thread.CreatedAt.UtcDateTime,
+            ["updated_at"] = updated.UtcDateTime,
+            ["state_updated_at"] = updated.UtcDateTime,
+            ["metadata"] = thread.Metadata.DeepClone(),
+            ["status"] =
+                runs.Any(run => run.EndedAt is null) ? "busy"
+                : last is null ? "idle"
+                : ProtocolRun.StatusOf(last) switch
+                {
+                    "success" => "idle",
+                    "timeout" => "error",
+                    var status => status,
+                },
+            ["values"] = state.ToJson(),
+            ["messages"] = ChatMessage.ToJson(state.Messages),
+            ["interrupts"] = new JsonObject(),
+        };
+    }
+
+    private static JsonObject Checkpoint(StoredThread thread, (string Id, DateTimeOffset At, ThreadState State) state, int step, string? parent) =>
+        new()
+        {
+            ["checkpoint"] = Reference(thread, state.Id),
+            ["parent_checkpoint"] = parent is null ? null : Reference(thread, parent),
+            ["created_at"] = state.At.UtcDateTime,
+            ["metadata"] = new JsonObject { ["step"] = step },
+            ["values"] = state.State.ToJson(),
+            ["messages"] = ChatMessage.ToJson(state.State.Messages),
+            ["next"] = new JsonArray(),
+            ["tasks"] = new JsonArray(),
+        };
+
+    private static JsonObject Reference(StoredThread thread, string id) =>
+        new()
+        {
+            ["thread_id"] = thread.Id,
+            ["checkpoint_ns"] = "",
+            ["checkpoint_id"] = id,
+        };
+}

@@ -1,0 +1,131 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Memory;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.A2a;
+
+namespace Hyperspace.Host.Endpoints.AgentProtocol;
+
+/// <summary>
+/// The protocol's long-term memory: an item is a private note of this peer, which the network keeps. The note's session names the item, and its tags each
+/// namespace that the item is in.
+/// </summary>
+/// <param name="actors">The peer.</param>
+/// <param name="time">The clock.</param>
+internal sealed class StoreItems(PeerActors actors, TimeProvider time)
+{
+    // A note has 16 tags, and one is for all items.
+    private const int MaxDepth = 15;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    /// <summary>Creates an item, or gives it another value.</summary>
+    public async Task<JsonNode?> PutAsync(JsonElement body, CancellationToken cancellationToken)
+    {
+        var (space, key) = (NamesOf(body.Member("namespace")), KeyOf(body.Text("key")));
+        if (body.Member("value") is not { ValueKind: JsonValueKind.Object } value || space.Count > MaxDepth)
+        {
+            throw ProtocolException.Invalid($"An item has a 'value' that is an object, and a 'namespace' of at most {MaxDepth} names.");
+        }
+
+        var (session, now) = (SessionOf(space, key), time.GetUtcNow().UtcDateTime);
+        var old = (await ListAsync(session, 100, cancellationToken)).ToList();
+        var item = new JsonObject
+        {
+            ["namespace"] = ToJson(space),
+            ["key"] = key,
+            ["value"] = JsonObject.Create(value),
+            ["created_at"] = old.Count > 0 ? old[0].Item["created_at"]!.DeepClone() : now,
+            ["updated_at"] = now,
+        };
+        string[] tags = [.. Enumerable.Range(0, space.Count + 1).Select(depth => TagOf(space.Take(depth)))];
+        await AskAsync<MemoryStored>(new MemoryCommands.Store(session, item.ToJsonString(JsonText.Plain), Tags: tags), cancellationToken);
+        foreach (var (note, _) in old)
+        {
+            await AskAsync<MemoriesForgotten>(new MemoryCommands.Forget(note.Id), cancellationToken);
+        }
+
+        return null;
+    }
+
+    /// <summary>An item; null when there is none.</summary>
+    public async Task<JsonNode?> GetAsync(IReadOnlyList<string> space, string? key, CancellationToken cancellationToken) =>
+        (await ListAsync(SessionOf(space, KeyOf(key)), 1, cancellationToken)).Select(found => found.Item).FirstOrDefault();
+
+    /// <summary>Forgets an item; one that is not there is forgotten already.</summary>
+    public async Task<JsonNode?> DeleteAsync(JsonElement body, CancellationToken cancellationToken)
+    {
+        var session = SessionOf(NamesOf(body.Member("namespace")), KeyOf(body.Text("key")));
+        await AskAsync<MemoriesForgotten>(new MemoryCommands.Forget(SessionId: session), cancellationToken);
+        return null;
+    }
+
+    /// <summary>Items below a namespace: the best for a question, else the newest.</summary>
+    public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
+    {
+        var (tag, (offset, limit)) = (TagOf(NamesOf(body.Member("namespace_prefix"))), ProtocolThreads.PageOf(body));
+        var filter = body.Member("filter") is { ValueKind: JsonValueKind.Object } wanted ? JsonObject.Create(wanted) : null;
+        var found = body.Text("query") is { Length: > 0 } query
+            ? Read((await AskAsync<MemoriesFound>(new MemoryCommands.Recall(query, Tags: [tag], Limit: 100), cancellationToken)).Notes)
+                .Select(found =>
+                {
+                    found.Item["score"] = found.Note.Score;
+                    return found;
+                })
+            : (await ListAsync(null, ThreadLimits.StoreNotes, cancellationToken)).Where(found => found.Note.Tags.Contains(tag));
+        var items = found.Select(f => f.Item).Where(item => ProtocolThreads.Has((JsonObject)item["value"]!, filter));
+        return new JsonObject { ["items"] = new JsonArray([.. items.Skip(offset).Take(limit)]) };
+    }
+
+    /// <summary>The namespaces that have items.</summary>
+    public async Task<JsonArray> NamespacesAsync(JsonElement body, CancellationToken cancellationToken)
+    {
+        var (prefix, suffix) = (NamesOf(body.Member("prefix")), NamesOf(body.Member("suffix")));
+        var depth = AgentTasks.NumberOf(body, "max_depth") ?? MaxDepth;
+        var (offset, limit) = (AgentTasks.NumberOf(body, "offset") ?? 0, AgentTasks.NumberOf(body, "limit") ?? 100);
+        var all = (await ListAsync(null, ThreadLimits.StoreNotes, cancellationToken))
+            .Select(found => found.Item["namespace"]!.AsArray().Select(name => name!.ToString()).ToList())
+            .Where(space => space.Take(prefix.Count).SequenceEqual(prefix) && space.TakeLast(suffix.Count).SequenceEqual(suffix))
+            .Select(space => ToJson([.. space.Take(depth)]))
+            .DistinctBy(space => space.ToJsonString())
+            .OrderBy(space => space.ToJsonString(), StringComparer.Ordinal);
+        return [.. all.Skip(offset).Take(limit)];
+    }
+
+    /// <summary>The names of a namespace.</summary>
+    /// <exception cref="ProtocolException">It is no list of texts.</exception>
+    private static IReadOnlyList<string> NamesOf(JsonElement? given) =>
+        given switch
+        {
+            null or { ValueKind: JsonValueKind.Null } => [],
+            { ValueKind: JsonValueKind.Array } names when names.EnumerateArray().All(n => n.ValueKind == JsonValueKind.String) =>
+            [
+                .. names.EnumerateArray().Select(n => n.GetString()!),
+            ],
+            _ => throw ProtocolException.Invalid("A namespace is a list of texts, as [\"users\",\"ada\"]."),
+        };
+
+    private static string KeyOf(string? key) => key is { Length: > 0 } ? key : throw ProtocolException.Invalid("An item has a 'key'.");
+
+    private static JsonArray ToJson(IReadOnlyList<string> names) => [.. names.Select(n => JsonValue.Create(n))];
+
+    private static string SessionOf(IReadOnlyList<string> space, string key) => "item-" + HashOf([.. space, key]);
+
+    private static string TagOf(IEnumerable<string> space) => "items-" + HashOf([.. space]);
+
+    private static string HashOf(string[] names) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(names)).AsSpan(0, 16));
+
+    private static IEnumerable<(MemoryNote Note, JsonObject Item)> Read(IEnumerable<MemoryNote> notes) =>
+        notes
+            .Where(note => note.SessionId.Value.StartsWith("item-", StringComparison.Ordinal) && note.Content.StartsWith('{'))
+            .Select(note => (note, (JsonObject)StrictJson.ParseNode(note.Content)!));
+
+    private async Task<IEnumerable<(MemoryNote Note, JsonObject Item)>> ListAsync(string? session, int limit, CancellationToken cancellationToken) =>
+        Read((await AskAsync<MemoriesFound>(new MemoryCommands.List(session, Limit: limit), cancellationToken)).Notes);
+
+    private Task<TReply> AskAsync<TReply>(object command, CancellationToken cancellationToken) =>
+        actors.AskAsync<ActorKeys.Memory, TReply>(command, Timeout, cancellationToken);
+}

@@ -1,0 +1,62 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Hyperspace.Actors.Common;
+using Hyperspace.Client.Api;
+using ModelContextProtocol.Protocol;
+using Tool = ModelContextProtocol.Protocol.Tool;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary><c>find_tools</c>: the tools of the network that fit a task, with what the model needs to call them.</summary>
+internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, caller)
+{
+    private static readonly Tool Definition = Define(
+        "find_tools",
+        "Finds tools on the network for a task. Returns the best few with price and argument schema; run one with call_tool.",
+        """
+        {"type":"object","properties":{"task":{"type":"string"},"max_price":{"type":"number"},"limit":{"type":"integer"}},"required":["task"]}
+        """,
+        isReadOnly: true
+    );
+
+    /// <inheritdoc/>
+    protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
+    {
+        var asked = Read<Arguments>(arguments);
+        var discover = new ToolDiscover(asked.Task, MaxPrice: asked.MaxPrice, Limit: Math.Clamp(asked.Limit, 1, 20), Explain: true);
+        var found = (await run.Api.CallAsync(discover, cancellationToken)).Record!;
+        run.Task ??= asked.Task;
+        if (found.Tools.Count == 0)
+        {
+            return Said($"No tool fits. {found.Reason}");
+        }
+
+        var answer = new StringBuilder();
+        foreach (var tool in found.Tools)
+        {
+            run.Show(tool);
+            var text = Describe(tool);
+            if (answer.Length > 0 && AnswerText.IsTooLong(answer.ToString() + text))
+            {
+                break;
+            }
+
+            answer.AppendLine(text);
+        }
+
+        return Said(answer.ToString().TrimEnd());
+    }
+
+    private static string Describe(Client.Api.Tool tool)
+    {
+        return $"""
+            {tool.Name} ({PinnedTool.PriceOf(tool)})
+              tool: {tool.Id}
+              {CutText.ToLength(tool.Description, 600)}
+              arguments: {CutText.ToLength(tool.InputSchema?.GetRawText() ?? "{}", 6000)}
+            """;
+    }
+
+    private sealed record Arguments(string Task, [property: JsonPropertyName("max_price")] decimal? MaxPrice = null, int Limit = 5);
+}

@@ -1,0 +1,107 @@
+using System.Globalization;
+using Hyperspace.Client;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using ModelContextProtocol.AspNetCore;
+using ModelContextProtocol.Protocol;
+using ModelContextProtocol.Server;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>
+/// The peer as an MCP server: <c>/mcp</c>, behind the same guard as the rest of the local API. Stateless, so that clients of every revision go on
+/// after a restart of the peer.
+/// </summary>
+internal static class McpEndpoint
+{
+    /// <summary>Names the run that a connection's calls belong to.</summary>
+    public const string RunHeader = "Hyperspace-Run";
+
+    /// <summary>Names a call: one that arrives twice is run and paid once.</summary>
+    public const string CallHeader = "Hyperspace-Call";
+
+    /// <summary>What the run may spend in all, in USDC.</summary>
+    public const string BudgetHeader = "Hyperspace-Budget";
+
+    /// <summary>Network tools that are tools of their own: PEER/NAME, or PEER/NAME#FINGERPRINT, separated by commas.</summary>
+    public const string PinHeader = "Hyperspace-Pin";
+
+    /// <summary>The folder that the agent works in, escaped as in a URL: tools that read files read those in it.</summary>
+    public const string FolderHeader = "Hyperspace-Folder";
+
+    private const int MaxPinCharacters = 8192;
+
+    public static IServiceCollection AddMcpEndpoint(this IServiceCollection services)
+    {
+        services.AddSingleton<IHyperspaceApi>(s => new InProcessApi(s.GetRequiredService<JsonRpcDispatcher>()));
+        services.AddSingleton<AgentRuns>();
+        services.AddSingleton<Pins>();
+        services.AddSingleton<Playbooks>();
+        services
+            .AddMcpServer(options =>
+            {
+                options.ServerInfo = new Implementation { Name = "hyperspace", Version = ProductVersion.Current };
+                options.ServerInstructions = McpGreeting.Instructions;
+            })
+            .WithHttpTransport(http =>
+            {
+                http.SessionMode = HttpServerSessionMode.Stateless;
+                http.ConfigureSessionOptions = Configure;
+            });
+        services
+            .AddOptions<McpServerOptions>()
+            .Configure<IServiceProvider>(
+                (options, peer) => new TaskExtension(new Lazy<IHyperspaceApi>(peer.GetRequiredService<IHyperspaceApi>)).AddTo(options)
+            );
+        return services;
+    }
+
+    public static void MapMcpEndpoint(this WebApplication app) => app.MapMcp("/mcp");
+
+    private static async Task Configure(HttpContext context, McpServerOptions options, CancellationToken cancellationToken)
+    {
+        var services = context.RequestServices;
+        var caller = new AgentCaller(
+            services.GetRequiredService<AgentRuns>(),
+            Header(context, RunHeader),
+            decimal.TryParse(Header(context, BudgetHeader), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var budget)
+                ? budget
+                : AgentRuns.DefaultBudget,
+            Header(context, CallHeader),
+            Header(context, FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
+        );
+        var pinned = await services.GetRequiredService<Pins>().FindAsync(Header(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
+        options.ToolCollection =
+        [
+            new FindTools(caller),
+            new CallTool(caller),
+            new Delegate(caller),
+            new PayPeer(caller),
+            new Recall(caller),
+            new Remember(caller),
+            new ReportOutcome(caller),
+            new RunStatus(caller),
+        ];
+        foreach (var tool in pinned)
+        {
+            // A pin never takes the place of another tool.
+            options.ToolCollection.TryAdd(tool);
+        }
+
+        var (playbooks, traces) = (services.GetRequiredService<Playbooks>(), new SessionTraces(caller, services.GetRequiredService<IHyperspaceApi>()));
+        options.Handlers = new McpServerHandlers
+        {
+            ListPromptsHandler = (_, ct) => playbooks.ListAsync(ct),
+            GetPromptHandler = (request, ct) => playbooks.GetAsync(request.Params!, ct),
+            ListResourcesHandler = (_, ct) => traces.ListAsync(ct),
+            ListResourceTemplatesHandler = (_, _) => ValueTask.FromResult(SessionTraces.Templates()),
+            ReadResourceHandler = (request, ct) => traces.ReadAsync(request.Params!.Uri, ct),
+        };
+    }
+
+    private static string? Header(HttpContext context, string name, int longest = AgentRuns.MaxIdCharacters) =>
+        context.Request.Headers[name].ToString() is { Length: > 0 } value && value.Length <= longest ? value : null;
+}

@@ -1,0 +1,154 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using ModelContextProtocol;
+using ModelContextProtocol.Protocol;
+using ModelContextProtocol.Server;
+
+// The SDK's places for extensions may change with its next version.
+#pragma warning disable MCPEXP002
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>
+/// The Tasks extension of MCP (SEP-2663). A client that takes tasks is given the one that <c>delegate</c> begins, and asks how it goes; all others get the
+/// answer as before. They are this peer's tasks, whichever way they came, so that nothing is kept here.
+/// </summary>
+/// <param name="api">The peer, which starts after the server that this is added to.</param>
+internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
+{
+    /// <summary>Names the extension among the capabilities.</summary>
+    public const string Id = "io.modelcontextprotocol/tasks";
+
+    // The first revision that has extensions; revisions are dates.
+    private const string FirstRevision = "2026-07-28";
+    private const int PollMs = 1000;
+
+    private static readonly JsonTypeInfo<McpTask> TypeInfo =
+        (JsonTypeInfo<McpTask>)
+            new JsonSerializerOptions(JsonSerializerDefaults.Web)
+            {
+                DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+                TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+            }.GetTypeInfo(typeof(McpTask));
+
+    /// <summary>Adds it to a server.</summary>
+    public void AddTo(McpServerOptions options)
+    {
+        options.Capabilities ??= new ServerCapabilities();
+        options.Capabilities.Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() };
+        options.Filters.Request.CallToolWithAlternateFilters.Add(
+            async (request, next, cancellationToken) =>
+                request.MatchedPrimitive is Delegate tool && TakesTasks(request.JsonRpcRequest)
+                    ? Answer(await tool.BeginAsync(request, cancellationToken))
+                    : await next(request, cancellationToken)
+        );
+        options.RequestHandlers =
+        [
+            Serve("tasks/get", async (id, cancellationToken) => Of(await api.Value.CallAsync(new RecursiveGet(id), cancellationToken))),
+            Serve("tasks/cancel", async (id, cancellationToken) =>
+            {
+                await api.Value.CallAsync(new RecursiveCancel(id), cancellationToken);
+                return null;
+            }),
+            // No task here asks its client anything, and answers to what was not asked are passed over.
+            Serve("tasks/update", async (id, cancellationToken) =>
+            {
+                await api.Value.CallAsync(new RecursiveGet(id), cancellationToken);
+                return null;
+            }),
+        ];
+    }
+
+    private static McpServerRequestHandler Serve(string method, Func<string, CancellationToken, Task<McpTask?>> answer) =>
+        new()
+        {
+            Method = method,
+            RoutingNameParameter = "taskId",
+            Handler = async (request, cancellationToken) =>
+            {
+                if (!TakesTasks(request.JsonRpcRequest))
+                {
+                    var needed = new ClientCapabilities { Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() } };
+                    throw new MissingRequiredClientCapabilityException(needed, $"{method} is for clients that have the capability {Id}.");
+                }
+
+                var id = (request.Params?["taskId"] as JsonValue)?.ToString()
+                    ?? throw new McpProtocolException("'taskId' is missing.", McpErrorCode.InvalidParams);
+                try
+                {
+                    return await answer(id, cancellationToken) is { } task
+                        ? JsonSerializer.SerializeToNode(task, TypeInfo)
+                        : new JsonObject { ["resultType"] = "complete" };
+                }
+                catch (HyperspaceException e)
+                {
+                    var isWrong = e.Code is ErrorCodes.NotFound or ErrorCodes.InvalidParams;
+                    throw new McpProtocolException(e.Message, isWrong ? McpErrorCode.InvalidParams : McpErrorCode.InternalError);
+                }
+            },
+        };
+
+    private static bool TakesTasks(JsonRpcRequest request) =>
+        string.CompareOrdinal(request.Context?.ProtocolVersion, FirstRevision) >= 0 && request.Context?.ClientCapabilities?.Extensions?.ContainsKey(Id) == true;
+
+    private static ResultOrAlternate<CallToolResult> Answer((TaskResult? Task, CallToolResult Said) begun)
+    {
+        if (begun.Task is not { } task)
+        {
+            return begun.Said;
+        }
+
+        var words = string.Join('\n', begun.Said.Content.OfType<TextContentBlock>().Select(c => c.Text));
+        var created = new McpTask(task, "working") { ResultType = "task", StatusMessage = words.Length > 0 ? words : null };
+        return ResultOrAlternate<CallToolResult>.FromAlternate(created, TypeInfo);
+    }
+
+    private static McpTask Of(TaskResult task) =>
+        task.Status switch
+        {
+            "working" => new McpTask(task, "working") { StatusMessage = task.Steps.FirstOrDefault(s => s.Progress is not null)?.Progress },
+            "canceled" => new McpTask(task, "cancelled"),
+            _ => new McpTask(task, "completed") { Result = ResultOf(task) },
+        };
+
+    // A task that was not done is completed, too, with an answer that says why: the status "failed" is for errors of JSON-RPC.
+    private static JsonElement ResultOf(TaskResult task)
+    {
+        var answer = Delegate.AnswerOf(task);
+        answer.ResultType = "complete";
+        return JsonSerializer.SerializeToElement(answer, McpJsonUtilities.DefaultOptions);
+    }
+
+    /// <summary>A task as clients of the extension read it.</summary>
+    private sealed class McpTask : Result
+    {
+        public McpTask(TaskResult task, string status)
+        {
+            (TaskId, Status, CreatedAt, LastUpdatedAt) = (task.TaskId, status, task.StartedAt.UtcDateTime, (task.EndedAt ?? task.StartedAt).UtcDateTime);
+            ResultType = "complete";
+        }
+
+        public string TaskId { get; }
+
+        public string Status { get; }
+
+        public string? StatusMessage { get; init; }
+
+        public DateTime CreatedAt { get; }
+
+        public DateTime LastUpdatedAt { get; }
+
+        /// <summary>Null: as long as the peer remembers the task.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
+        public long? TtlMs => null;
+
+        public int PollIntervalMs => PollMs;
+
+        public JsonElement? Result { get; init; }
+    }
+}

@@ -1,0 +1,16 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Hyperspace.Host.Endpoints.Pay;
+
+/// <summary>What a URL below <c>/pay/</c> asks for.</summary>
+internal static class PayPath
+{
+    private const string Prefix = "/pay/";
+
+    /// <summary>The tool's name of <c>/pay/{name}</c> or <c>/pay/{peerId}/{name}</c>.</summary>
+    public static bool TryTool(string? path, [NotNullWhen(true)] out string? tool)
+    {
+        tool = path is not null && path.StartsWith(Prefix, StringComparison.Ordinal) ? path[(path.LastIndexOf('/') + 1)..] : null;
+        return tool is { Length: > 0 } && path!.Count(c => c == '/') <= 3;
+    }
+}

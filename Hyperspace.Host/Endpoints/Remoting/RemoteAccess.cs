@@ -1,0 +1,199 @@
+using System.Collections.Concurrent;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Remote.Transport.DotNetty;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Host.Endpoints.Remoting;
+
+/// <summary>
+/// Where other actor systems reach this peer over Akka.Remote. It is an actor system of its own, whose only actor serves the local API: whoever gets in
+/// finds none of the peer's actors.
+/// </summary>
+internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider services, ILoggerFactory loggers) : BackgroundService
+{
+    private const string SystemName = "hyperspace";
+    private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    private readonly ILogger _logger = loggers.CreateLogger<RemoteAccess>();
+    private readonly RemoteClients _clients = new(options.DataDirectory);
+
+    // The certificates of the connections that may be open, with their names.
+    private readonly ConcurrentDictionary<string, string> _letIn = new(StringComparer.Ordinal);
+    private ActorSystem? _system;
+    private string? _trouble;
+
+    /// <summary>The address of the actor that serves; null: nobody is served.</summary>
+    public string? Address { get; private set; }
+
+    /// <summary>The actor system that serves now, for tests.</summary>
+    internal ActorSystem? System => _system;
+
+    /// <inheritdoc/>
+    public override async Task StartAsync(CancellationToken cancellationToken)
+    {
+        if (options.Remote is not { } endpoint)
+        {
+            return;
+        }
+
+        // A port that was free stays the same when connections are cut.
+        var port = Open(endpoint);
+        Address = $"akka.ssl.tcp://{SystemName}@{endpoint.Host}:{port}/user/{RemoteApiActor.Name}";
+        options = options with { Remote = endpoint with { Port = port } };
+        LogListening(Address);
+        await base.StartAsync(cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken);
+        await CloseAsync();
+    }
+
+    /// <summary>Ends the connections of clients that are allowed no longer: the others connect again by themselves.</summary>
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        using var timer = new PeriodicTimer(Look);
+        while (await timer.WaitForNextTickAsync(stoppingToken))
+        {
+            try
+            {
+                var allowed = _clients.Read().Values.Select(KeyOf).ToHashSet(StringComparer.Ordinal);
+                var withdrawn = _letIn.Where(client => !allowed.Contains(client.Key)).Select(client => client.Value).ToList();
+                if (withdrawn.Count > 0)
+                {
+                    LogWithdrawn(string.Join(", ", withdrawn));
+                    await CloseAsync();
+                }
+
+                // Akka ends it when a connection back to a client fails in its handshake.
+                if (_system is null or { WhenTerminated.IsCompleted: true })
+                {
+                    Open(options.Remote!);
+                }
+
+                _trouble = null;
+            }
+            catch (CommandException e)
+            {
+                // A file that can't be read lets nobody in, and a port that was taken is tried again.
+                if (_trouble != e.Message)
+                {
+                    LogTrouble(_trouble = e.Message);
+                }
+            }
+        }
+    }
+
+    private static string KeyOf(byte[] certificate) => Convert.ToBase64String(certificate);
+
+    private int Open(ClusterEndpoint endpoint)
+    {
+        var tls = new DotNettySslSetup(_clients.Own(), suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
+            IsAllowed(presented)
+        );
+        var config = ConfigurationFactory.ParseString(
+            $$"""
+            akka {
+              # Each client that leaves would be an error. Who is not let in is logged here.
+              loggers = []
+              stdout-loglevel = OFF
+              loglevel = OFF
+              log-dead-letters = off
+              actor.provider = remote
+              coordinated-shutdown { exit-clr = off, run-by-clr-shutdown-hook = off }
+              remote {
+                log-remote-lifecycle-events = off
+                untrusted-mode = on
+                trusted-selection-paths = ["/user/{{RemoteApiActor.Name}}"]
+                dot-netty.tcp {
+                  hostname = "{{endpoint.Host}}"
+                  port = {{endpoint.Port}}
+                  enable-ssl = on
+                  tcp-reuse-addr = off
+                  maximum-frame-size = {{ApiLimits.RemoteFrameBytes}}b
+                  send-buffer-size = {{ApiLimits.RemoteFrameBytes}}b
+                  receive-buffer-size = {{ApiLimits.RemoteFrameBytes}}b
+                }
+              }
+            }
+            """
+        );
+        try
+        {
+            _system = ActorSystem.Create(
+                SystemName,
+                ActorSystemSetup.Create(
+                    BootstrapSetup.Create().WithConfig(ConfigurationFactory.ParseString(RemoteSerializers.Settings).WithFallback(config)),
+                    tls
+                )
+            );
+        }
+        catch (Exception e) when (e is not CommandException)
+        {
+            throw new CommandException(
+                $"Actor systems can't be served at {endpoint.Host}:{endpoint.Port}: {e.GetBaseException().Message} Name another address with --akka-listen."
+            );
+        }
+
+        var (api, health) = (services.GetRequiredService<JsonRpcDispatcher>(), services.GetRequiredService<PeerHealth>());
+        _system.ActorOf(ActorProps.Of(() => new RemoteApiActor(api, health, _logger)), RemoteApiActor.Name);
+        return ((ExtendedActorSystem)_system).Provider.DefaultAddress.Port!.Value;
+    }
+
+    private bool IsAllowed(X509Certificate2? presented)
+    {
+        try
+        {
+            if (presented is not null && _clients.IsAllowed(presented))
+            {
+                _letIn[KeyOf(presented.RawData)] = presented.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+                return true;
+            }
+
+            LogRefused(presented?.Subject ?? "none");
+        }
+        catch (CommandException e)
+        {
+            LogTrouble(e.Message);
+        }
+
+        return false;
+    }
+
+    private async Task CloseAsync()
+    {
+        if (_system is { } system)
+        {
+            _system = null;
+            await system.Terminate();
+            _letIn.Clear();
+        }
+    }
+
+    [LoggerMessage(EventId = 4011, Level = LogLevel.Information, Message = "Other actor systems reach this peer at {Address}")]
+    private partial void LogListening(string address);
+
+    [LoggerMessage(
+        EventId = 4013,
+        Level = LogLevel.Warning,
+        Message = "An actor system was not let in; its certificate is {Subject}, with a key that is not allowed"
+    )]
+    private partial void LogRefused(string subject);
+
+    [LoggerMessage(EventId = 4014, Level = LogLevel.Warning, Message = "Other actor systems: {Reason}")]
+    private partial void LogTrouble(string reason);
+
+    [LoggerMessage(EventId = 4012, Level = LogLevel.Information, Message = "No longer served: {Names}; connections are made anew")]
+    private partial void LogWithdrawn(string names);
+}

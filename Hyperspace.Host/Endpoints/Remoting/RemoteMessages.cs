@@ -1,0 +1,134 @@
+using System.Collections;
+using System.Collections.Frozen;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Endpoints.Remoting;
+
+/// <summary>
+/// The messages of <c>Remote/remote.proto</c>: the method of the local API that each request stands for, and how both forms become each other.
+/// </summary>
+internal static class RemoteMessages
+{
+    private const string Json = "Json";
+    private const string Micro = "Micro";
+    private const decimal PerUnit = 1_000_000;
+
+    /// <summary>The requests, with their methods and answers.</summary>
+    public static IReadOnlyList<(MessageDescriptor Request, string Method, MessageDescriptor Answer)> All { get; } =
+    [
+        (BeginSession.Descriptor, "state.begin", SessionInfo.Descriptor),
+        (GetSession.Descriptor, "state.get", SessionInfo.Descriptor),
+        (EndSession.Descriptor, "state.end", SessionInfo.Descriptor),
+        (DiscoverTools.Descriptor, "tool.discover", FoundTools.Descriptor),
+        (InvokeTool.Descriptor, "tool.invoke", ToolAnswer.Descriptor),
+        (StoreNote.Descriptor, "memory.store", StoredNote.Descriptor),
+        (RecallNotes.Descriptor, "memory.recall", RecalledNotes.Descriptor),
+        (RunTask.Descriptor, "recursive.run", TaskInfo.Descriptor),
+        (GetTask.Descriptor, "recursive.get", TaskInfo.Descriptor),
+    ];
+
+    /// <summary>The messages that may come from outside, by the names that Akka gives their types.</summary>
+    public static FrozenDictionary<string, MessageParser> Requests { get; } =
+        All.ToFrozenDictionary(message => NameOf(message.Request.ClrType), message => message.Request.Parser, StringComparer.Ordinal);
+
+    /// <summary>A type as Akka's own serializer for protobuf writes and reads it.</summary>
+    public static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+
+    /// <summary>The name of a field in the API.</summary>
+    public static string NameOf(FieldDescriptor field)
+    {
+        var name = field.JsonName;
+        return name.EndsWith(Json, StringComparison.Ordinal) ? name[..^Json.Length]
+            : name.EndsWith(Micro, StringComparison.Ordinal) ? name[..^Micro.Length]
+            : name;
+    }
+
+    /// <summary>A request as the API takes it.</summary>
+    /// <exception cref="JsonException">A field that must be JSON is not.</exception>
+    public static JsonObject ToJson(IMessage message)
+    {
+        var json = new JsonObject();
+        foreach (var field in message.Descriptor.Fields.InDeclarationOrder())
+        {
+            var value = field.Accessor.GetValue(message);
+            if (field.IsRepeated)
+            {
+                if (((IList)value).Count > 0)
+                {
+                    json[NameOf(field)] = new JsonArray([.. ((IList)value).Cast<object>().Select(item => ToJson(field, item))]);
+                }
+            }
+            else if (field.HasPresence ? field.Accessor.HasValue(message) : value is not ("" or false or 0 or 0L or 0.0))
+            {
+                json[NameOf(field)] = ToJson(field, value);
+            }
+        }
+
+        return json;
+    }
+
+    /// <summary>The API's answer as a message; what the message has no field for is left out.</summary>
+    public static IMessage FromJson(MessageDescriptor type, JsonNode json)
+    {
+        var message = type.Parser.ParseFrom(ByteString.Empty);
+        foreach (var field in type.Fields.InDeclarationOrder())
+        {
+            // An answer that is a list has no name for it.
+            if ((json is JsonArray ? json : json[NameOf(field)]) is not { } value)
+            {
+                continue;
+            }
+
+            if (field.IsRepeated)
+            {
+                var list = (IList)field.Accessor.GetValue(message);
+                foreach (var item in value.AsArray())
+                {
+                    list.Add(FromJson(field, item!));
+                }
+            }
+            else
+            {
+                field.Accessor.SetValue(message, FromJson(field, value));
+            }
+        }
+
+        return message;
+    }
+
+    private static JsonNode? ToJson(FieldDescriptor field, object value) =>
+        value switch
+        {
+            IMessage message => ToJson(message),
+            string text when field.JsonName.EndsWith(Json, StringComparison.Ordinal) => StrictJson.ParseNode(text),
+            long micro when field.JsonName.EndsWith(Micro, StringComparison.Ordinal) => JsonValue.Create(micro / PerUnit),
+            string text => JsonValue.Create(text),
+            int number => JsonValue.Create(number),
+            double number => JsonValue.Create(number),
+            bool flag => JsonValue.Create(flag),
+            _ => throw new ArgumentException($"{field.FullName} has a type that remote messages have not."),
+        };
+
+    private static object FromJson(FieldDescriptor field, JsonNode value) =>
+        field.FieldType switch
+        {
+            FieldType.Message => FromJson(field.MessageType, value),
+            FieldType.String when field.JsonName.EndsWith(Json, StringComparison.Ordinal) => value.ToJsonString(JsonText.Plain),
+            FieldType.String => value.GetValue<string>(),
+            FieldType.Int64 => (long)(NumberOf(value) * PerUnit),
+            FieldType.Int32 => (int)NumberOf(value),
+            FieldType.Double => (double)NumberOf(value),
+            FieldType.Bool => value.GetValue<bool>(),
+            _ => throw new ArgumentException($"{field.FullName} has a type that remote messages have not."),
+        };
+
+    // A node remembers the type that it was made of.
+    private static decimal NumberOf(JsonNode value) =>
+        decimal.Parse(value.ToJsonString(), System.Globalization.NumberStyles.Float, System.Globalization.CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,180 @@
+using System.Diagnostics;
+using System.Net;
+using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Telemetry;
+using Hyperspace.Host.Endpoints.A2a;
+using Hyperspace.Host.Endpoints.AgentProtocol;
+using Hyperspace.Host.Endpoints.Dashboard;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using TraceActivity = System.Diagnostics.Activity;
+
+namespace Hyperspace.Host.Process;
+
+/// <summary>The HTTP surface: POST <c>/rpc</c>, WebSocket <c>/ws</c>, GET <c>/metrics</c>, <c>/healthz</c> and <c>/readyz</c>; on loopback only.</summary>
+internal static class ApiServer
+{
+    private static readonly string[] Reading = [HttpMethods.Get, HttpMethods.Head];
+
+    /// <summary>Serves it, and guards what is mapped after it.</summary>
+    /// <param name="app">The server.</param>
+    /// <param name="token">What callers show.</param>
+    /// <param name="startWait">How long calls wait for a peer that has not started yet; then, or with zero at once, they are refused.</param>
+    public static void MapApi(this WebApplication app, ApiToken token, TimeSpan startWait)
+    {
+        app.Use(RequestTraces.OfAgentsAsync);
+        app.UseWebSockets(new WebSocketOptions { KeepAliveInterval = TimeSpan.FromSeconds(30) });
+
+        // Not by each request's services: to ask for those makes a scope.
+        var (peer, dispatcher) = (Later<PeerHealth>(app), Later<JsonRpcDispatcher>(app));
+        var stopping = app.Lifetime.ApplicationStopping;
+        app.Use((context, next) => Guard(context, next, token, peer.Value, startWait));
+        app.MapMethods("/healthz", Reading, async (PeerHealth health) =>
+        {
+            var look = await health.LookAsync();
+            return Answer(look, PeerHealth.IsUp(look));
+        });
+        app.MapMethods("/readyz", Reading, (PeerHealth health) => Answer(new { Status = health.HasStarted ? "ready" : "starting" }, health.HasStarted));
+
+        // Asked for by itself, so that nothing of it is loaded before.
+        app.MapGet(MetricsEndpoint.Path, context => context.RequestServices.GetRequiredService<MetricsEndpoint>().ServeAsync(context));
+        app.MapPost("/rpc", context => ServePostAsync(context, dispatcher.Value, stopping));
+        app.Map("/ws", ServeSocketAsync);
+    }
+
+    private static Lazy<T> Later<T>(WebApplication app)
+        where T : notnull => new(app.Services.GetRequiredService<T>, LazyThreadSafetyMode.PublicationOnly);
+
+    private static IResult Answer(object status, bool isWell) =>
+        Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isWell ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
+
+    /// <summary>Host and Origin must be local (DNS rebinding, hostile pages); all but how the peer does, cards of A2A and the dashboard's files needs the
+    /// token, and a peer that has started.</summary>
+    private static async Task Guard(HttpContext context, RequestDelegate next, ApiToken token, PeerHealth health, TimeSpan startWait)
+    {
+        if (!IsLocal(context.Request.Host.Host) || !OriginIsLocal(context.Request.Headers.Origin.ToString()))
+        {
+            await RefuseAsync(context, HttpStatusCode.Forbidden, "Only local hosts and origins may use this API.");
+            return;
+        }
+
+        if (context.Request.Path == "/healthz" || context.Request.Path == "/readyz" || DashboardEndpoint.IsOpen(context.Request))
+        {
+            await next(context);
+            return;
+        }
+
+        if (
+            !(A2aEndpoint.IsCard(context.Request) && !IsFromPage(context.Request))
+            && DashboardEndpoint.SocketEnd(context) is null
+            && !token.Matches(TokenOf(context.Request))
+        )
+        {
+            context.Response.Headers.WWWAuthenticate = "Bearer";
+            await RefuseAsync(
+                context,
+                HttpStatusCode.Unauthorized,
+                "Send 'Authorization: Bearer TOKEN'; the token is in the file api-token of the data directory."
+            );
+            return;
+        }
+
+        if (!health.HasStarted && !await health.StartsWithinAsync(startWait, context.RequestAborted))
+        {
+            context.Response.Headers.RetryAfter = "5";
+            await RefuseAsync(context, HttpStatusCode.ServiceUnavailable, "The peer is starting; /readyz tells when it has.");
+            return;
+        }
+
+        await next(context);
+    }
+
+    private static async Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping)
+    {
+        var (body, refused) = await RequestBody.ReadAsync(context.Request, ApiLimits.RequestBytes, context.RequestAborted);
+        if (body is null)
+        {
+            await RefuseAsync(context, refused, $"A request has at most {ApiLimits.RequestBytes} bytes, and comes without long breaks.");
+            return;
+        }
+
+        var call = body.GetBuffer().AsMemory(0, (int)body.Length);
+        if (StreamedAnswer.IsWanted(context.Request))
+        {
+            await new StreamedAnswer(context, stopping).RunAsync(dispatcher, call);
+            return;
+        }
+
+        var reply = await dispatcher.DispatchAsync(call, null, context.RequestAborted);
+        if (reply is null)
+        {
+            context.Response.StatusCode = (int)HttpStatusCode.NoContent;
+            return;
+        }
+
+        context.Response.ContentType = "application/json";
+
+        // Without a length the answer is chunked, and its end is a packet of its own.
+        context.Response.ContentLength = reply.Length;
+        await context.Response.BodyWriter.WriteAsync(reply);
+    }
+
+    private static async Task ServeSocketAsync(HttpContext context, JsonRpcDispatcher dispatcher, TimeProvider time, IHostApplicationLifetime lifetime)
+    {
+        if (!context.WebSockets.IsWebSocketRequest)
+        {
+            await RefuseAsync(context, HttpStatusCode.UpgradeRequired, "/ws speaks WebSocket; POST calls to /rpc.");
+            return;
+        }
+
+        // A page that was let in by a link is, until its session ends; a program with the token stays.
+        var end = DashboardEndpoint.SocketEnd(context);
+        using var session = new CancellationTokenSource(end is null ? Timeout.InfiniteTimeSpan : end.Value - time.GetUtcNow(), time);
+
+        // The server waits for requests when it stops, and such a one has no end of its own.
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(session.Token, context.RequestAborted, lifetime.ApplicationStopping);
+        using var socket = await context.WebSockets.AcceptWebSocketAsync(end is null ? null : DashboardEndpoint.Protocol);
+
+        // Calls are traces of their own, not parts of a request that lasts for days.
+        TraceActivity.Current = null;
+        using var client = new SocketClient(socket, ended.Token);
+        await client.RunAsync(dispatcher);
+    }
+
+    private static string? TokenOf(HttpRequest request)
+    {
+        var header = request.Headers.Authorization.ToString();
+        if (header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase))
+        {
+            return header["Bearer ".Length..].Trim();
+        }
+
+        // Where the clients of LangGraph put their key.
+        if (request.Path.StartsWithSegments(AgentProtocolEndpoint.Base))
+        {
+            return request.Headers["X-Api-Key"].ToString();
+        }
+
+        // Browsers can't set headers on a WebSocket.
+        return request.Path == "/ws" ? request.Query["token"].ToString() : null;
+    }
+
+    private static bool IsLocal(string host) => host is "localhost" or "127.0.0.1" or "[::1]" or "::1";
+
+    private static bool OriginIsLocal(string origin) => origin.Length == 0 || (Uri.TryCreate(origin, UriKind.Absolute, out var uri) && IsLocal(uri.Host));
+
+    // A picture of any page asks without an Origin; browsers say where it stands.
+    private static bool IsFromPage(HttpRequest request) => request.Headers["Sec-Fetch-Site"].ToString() is "cross-site" or "same-site";
+
+    private static Task RefuseAsync(HttpContext context, HttpStatusCode status, string message)
+    {
+        context.Response.StatusCode = (int)status;
+        return context.Response.WriteAsJsonAsync(new JsonObject { ["error"] = message });
+    }
+}

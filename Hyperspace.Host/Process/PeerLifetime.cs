@@ -1,0 +1,82 @@
+using Akka.Actor;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Hyperspace.Host.Process;
+
+/// <summary>
+/// Starts a peer after the web server of its API, which tells from the beginning how far it is, and stops it after the server: first no more calls.
+/// </summary>
+internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycleService
+{
+    private const string Key = "peer";
+    private readonly Stack<IHostedService> _started = new();
+    private Task _actorSystem = Task.CompletedTask;
+
+    /// <summary>Takes what <paramref name="add"/> adds to be started with the host, and starts it with the peer.</summary>
+    public static void AddTo(IServiceCollection services, Action<IServiceCollection> add)
+    {
+        var others = services.Where(IsHosted).ToHashSet();
+        add(services);
+        foreach (var hosted in services.Where(IsHosted).Except(others).ToList())
+        {
+            services.Remove(hosted);
+            services.Add(
+                hosted.ImplementationFactory is { } make
+                    ? new ServiceDescriptor(typeof(IHostedService), Key, (s, _) => make(s), ServiceLifetime.Singleton)
+                    : new ServiceDescriptor(typeof(IHostedService), Key, hosted.ImplementationType!, ServiceLifetime.Singleton)
+            );
+        }
+
+        services.AddHostedService<PeerLifetime>();
+    }
+
+    public async Task StartedAsync(CancellationToken cancellationToken)
+    {
+        foreach (var service in services.GetKeyedServices<IHostedService>(Key))
+        {
+            await service.StartAsync(cancellationToken);
+            _started.Push(service);
+
+            // The first is the network, which does without.
+            await _actorSystem;
+        }
+    }
+
+    public async Task StoppedAsync(CancellationToken cancellationToken)
+    {
+        var failures = new List<Exception>();
+        while (_started.TryPop(out var service))
+        {
+            try
+            {
+                await service.StopAsync(cancellationToken);
+            }
+            catch (Exception e)
+            {
+                // The others are stopped all the same.
+                failures.Add(e);
+            }
+        }
+
+        if (failures.Count > 0)
+        {
+            throw new AggregateException(failures);
+        }
+    }
+
+    /// <summary>Makes the actor system, still without actors, beside the web server and the network.</summary>
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        _actorSystem = Task.Run(services.GetRequiredService<ActorSystem>, cancellationToken);
+        return Task.CompletedTask;
+    }
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private static bool IsHosted(ServiceDescriptor service) => service.ServiceType == typeof(IHostedService) && !service.IsKeyedService;
+}

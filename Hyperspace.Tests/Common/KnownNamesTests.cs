@@ -1,0 +1,34 @@
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Tests.Common;
+
+public class KnownNamesTests
+{
+    private static readonly string[] Known = ["toolId", "params", "sessionId", "maxPrice", "timeoutMs"];
+
+    [Theory]
+    [InlineData("tool", "toolId")]
+    [InlineData("tool_id", "toolId")]
+    [InlineData("ToolID", "toolId")]
+    [InlineData("id", "toolId")]
+    [InlineData("parmas", "params")]
+    [InlineData("parameters", "params")]
+    [InlineData("session", "sessionId")]
+    [InlineData("price", "maxPrice")]
+    [InlineData("timeout", "timeoutMs")]
+    [InlineData("", null)]
+    [InlineData("x", null)]
+    [InlineData("headers", null)]
+    public void The_name_that_was_meant_is_found(string given, string? meant) => Assert.Equal(meant, KnownNames.Nearest(given, Known));
+
+    [Fact]
+    public void A_very_long_name_is_cut()
+    {
+        var said = KnownNames.Refuse([new string('x', 1_000_000)], Known, "parameter")!;
+        Assert.InRange(said.Length, 1, 300);
+        Assert.EndsWith("there are toolId, params, sessionId, maxPrice, timeoutMs.", said, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Known_names_are_taken() => Assert.Null(KnownNames.Refuse(["params", "toolId"], Known, "parameter"));
+}

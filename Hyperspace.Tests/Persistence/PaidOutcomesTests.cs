@@ -1,0 +1,85 @@
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Tests.Engine;
+
+namespace Hyperspace.Tests.Persistence;
+
+/// <summary>What paid calls gave, in the file of the payments journal.</summary>
+public sealed class PaidOutcomesTests : IDisposable
+{
+    private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch.AddYears(50);
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-test-");
+    private readonly SqliteStore _file;
+    private readonly PaidOutcomes _outcomes;
+
+    public PaidOutcomesTests()
+    {
+        var path = Path.Combine(_directory.FullName, "outcomes.db");
+        _file = new SqliteStore(() => new SqliteStatements(SqliteFile.Open(path, SqliteOutcomes.Schema)));
+        _outcomes = SqliteOutcomes.Of(_file);
+    }
+
+    public void Dispose()
+    {
+        _file.Dispose();
+        _directory.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task An_outcome_is_found_by_its_caller_and_request_and_the_last_one_counts()
+    {
+        await KeepAsync(Start, ("alice", "r", 1), ("bob", "r", 2));
+        await KeepAsync(Start.AddSeconds(1), ("alice", "r", 3));
+        Assert.Equal((3, 2), ((await _outcomes.FindAsync("alice", "r"))!.Length, (await _outcomes.FindAsync("bob", "r"))!.Length));
+        Assert.Null(await _outcomes.FindAsync("carol", "r"));
+        Assert.Null(await _outcomes.FindAsync("alice", "other"));
+    }
+
+    [Fact]
+    public async Task Old_outcomes_go_for_new_ones_and_large_ones_push_out_no_others()
+    {
+        const int Most = OutcomeLimits.LargeBytes;
+        await KeepAsync(Start, ("p", "large", 2 * Most), ("p", "first", 10), ("p", "second", Most));
+        await KeepAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.TotalLargeBytes / (4 * Most)).Select(i => ("p", $"large {i}", 4 * Most))]);
+        Assert.Null(await _outcomes.FindAsync("p", "large"));
+        Assert.NotNull(await _outcomes.FindAsync("p", "large 1"));
+        Assert.NotNull(await _outcomes.FindAsync("p", "first"));
+
+        await KeepAsync(Start, [.. Enumerable.Range(0, OutcomeLimits.TotalBytes / Most).Select(i => ("p", $"{i}", Most))]);
+        Assert.Null(await _outcomes.FindAsync("p", "first"));
+        Assert.Null(await _outcomes.FindAsync("p", "second"));
+        Assert.NotNull(await _outcomes.FindAsync("p", "1"));
+        Assert.InRange(await _file.ReadAsync(file => (long)file.Scalar("SELECT sum(length(outcome)) FROM outcomes")!), 1, OutcomeLimits.TotalBytes);
+    }
+
+    [Fact]
+    public async Task After_a_day_an_outcome_goes_with_the_next_ones()
+    {
+        await KeepAsync(Start, ("p", "old", 10));
+        await KeepAsync(Start + OutcomeLimits.Lifetime, ("p", "day", 10));
+        Assert.NotNull(await _outcomes.FindAsync("p", "old"));
+        await KeepAsync(Start + OutcomeLimits.Lifetime + TimeSpan.FromSeconds(1), ("p", "new", 10));
+        Assert.Null(await _outcomes.FindAsync("p", "old"));
+        Assert.NotNull(await _outcomes.FindAsync("p", "day"));
+    }
+
+    [Fact]
+    public async Task A_data_directory_of_an_earlier_version_gets_their_tables()
+    {
+        await using var engine = await EngineFixture.StartAsync(_ => { });
+        await engine.StopAsync();
+        engine.OnFile("payments.db", "DROP TABLE outcomes; DROP TABLE large_outcomes", drop => drop.ExecuteNonQuery());
+        await engine.StartAgainAsync();
+        Assert.Null(await PaidOutcomes.Of(engine.System).FindAsync("p", "r"));
+    }
+
+    private Task KeepAsync(DateTimeOffset now, params (string Caller, string RequestId, int Bytes)[] outcomes) =>
+        _file.WriteAsync(file =>
+        {
+            foreach (var (caller, requestId, bytes) in outcomes)
+            {
+                SqliteOutcomes.Keep(file, new PaidOutcome(caller, requestId, new byte[bytes]), now);
+            }
+        });
+}

@@ -1,0 +1,163 @@
+using Hyperspace.Actors.Persistence.Sqlite;
+using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Persistence;
+
+public sealed class SqliteStoreTests : IDisposable
+{
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-test-");
+    private readonly SqliteStore _store;
+
+    public SqliteStoreTests()
+    {
+        var path = Path.Combine(_directory.FullName, "notes.db");
+        _store = new SqliteStore(
+            () => new SqliteStatements(SqliteFile.Open(path, "CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, text TEXT)")),
+            isSynced: false
+        );
+    }
+
+    public void Dispose()
+    {
+        _store.Dispose();
+        _directory.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task A_write_that_fails_is_undone_and_the_others_of_its_commit_are_not()
+    {
+        // They wait behind the first, and share the next commit.
+        using var isOpen = new ManualResetEventSlim();
+        var first = _store.WriteAsync(_ => isOpen.Wait());
+        var before = AddAsync(1);
+        var failing = _store.WriteAsync(file =>
+        {
+            Add(file, 2);
+            Add(file, 1);
+        });
+        var after = AddAsync(3);
+        isOpen.Set();
+
+        await Task.WhenAll(first, before, after);
+        await Assert.ThrowsAsync<SqliteException>(() => failing);
+        Assert.Equal([1L, 3L], await IdsAsync());
+    }
+
+    [Fact]
+    public async Task A_write_that_is_alone_wakes_nobody_and_one_beside_others_does_not_wait_for_them()
+    {
+        var here = Environment.CurrentManagedThreadId;
+        var alone = _store.WriteAsync(file => Assert.Equal(here, Environment.CurrentManagedThreadId), isAlone: true);
+        Assert.True(alone.IsCompletedSuccessfully);
+
+        using var isOpen = new ManualResetEventSlim();
+        using var isWriting = new ManualResetEventSlim();
+        var first = _store.WriteAsync(_ =>
+        {
+            isWriting.Set();
+            isOpen.Wait();
+        });
+        isWriting.Wait();
+        var second = _store.WriteAsync(file => Add(file, 1), isAlone: true);
+        var third = _store.WriteAsync(file => Add(file, 2), isAlone: true);
+        Assert.False(third.IsCompleted);
+        isOpen.Set();
+        await Task.WhenAll(first, second, third);
+        Assert.Equal([1L, 2L], await IdsAsync());
+    }
+
+    [Fact]
+    public async Task A_synced_write_that_is_alone_keeps_its_thread_only_while_the_disk_is_quick()
+    {
+        var time = new FakeTimeProvider();
+        var path = Path.Combine(_directory.FullName, "synced.db");
+        using var store = new SqliteStore(() => new SqliteStatements(SqliteFile.Open(path, "PRAGMA synchronous=FULL")), isSynced: true, time);
+        async Task<bool> IsWrittenHereAsync(TimeSpan taking)
+        {
+            var (here, there) = (Environment.CurrentManagedThreadId, 0);
+            await store.WriteAsync(
+                _ =>
+                {
+                    there = Environment.CurrentManagedThreadId;
+                    time.Advance(taking);
+                },
+                isAlone: true
+            );
+            return here == there;
+        }
+
+        // The writer holds its lock for a moment after it has answered.
+        async Task UntilWrittenHereAsync() => await Eventually.TrueAsync(() => IsWrittenHereAsync(SqliteStore.QuickCommit));
+
+        Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));
+        await UntilWrittenHereAsync();
+        Assert.True(await IsWrittenHereAsync(2 * SqliteStore.QuickCommit));
+        Assert.False(await IsWrittenHereAsync(2 * SqliteStore.QuickCommit));
+        Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));
+        await UntilWrittenHereAsync();
+    }
+
+    [Fact]
+    public async Task A_write_that_fails_alone_is_undone_too()
+    {
+        await Assert.ThrowsAsync<SqliteException>(() => _store.WriteAsync(file => Array.ForEach([1, 1], id => Add(file, id)), isAlone: true));
+        await AddAsync(2);
+        Assert.Equal([2L], await IdsAsync());
+    }
+
+    [Fact]
+    public async Task The_log_is_copied_into_the_file_long_before_a_commit_has_to()
+    {
+        await AddAsync(0);
+        var path = Path.Combine(_directory.FullName, "notes.db");
+        var empty = new FileInfo(path).Length;
+        for (var id = 1; id < SqliteCheckpoints.Commits; id++)
+        {
+            await AddAsync(id);
+        }
+
+        await Eventually.TrueAsync(() => new FileInfo(path).Length > empty);
+    }
+
+    [ThoroughFact]
+    public async Task A_file_that_is_locked_fails_what_waits_and_is_written_again_when_it_is_free()
+    {
+        await AddAsync(1);
+        using (var other = SqliteFile.Open(Path.Combine(_directory.FullName, "notes.db")))
+        {
+            other.Execute("BEGIN IMMEDIATE");
+            await Assert.ThrowsAsync<SqliteException>(() => AddAsync(2));
+        }
+
+        await AddAsync(3);
+        Assert.Equal([1L, 3L], await IdsAsync());
+    }
+
+    [Fact]
+    public async Task What_waits_is_written_before_the_file_is_closed()
+    {
+        var writes = Enumerable.Range(1, 100).Select(AddAsync).ToList();
+        _store.Dispose();
+        await Task.WhenAll(writes);
+        using var file = SqliteFile.OpenToRead(Path.Combine(_directory.FullName, "notes.db"));
+        Assert.Equal(100L, file.Command("SELECT count(*) FROM notes").ExecuteScalar());
+    }
+
+    private Task AddAsync(int id) => _store.WriteAsync(file => Add(file, id));
+
+    private static void Add(SqliteStatements file, int id) => file.Execute("INSERT INTO notes (id, text) VALUES ($0, $1)", id, null);
+
+    private Task<List<long>> IdsAsync() =>
+        _store.ReadAsync(file =>
+        {
+            using var rows = file.Read("SELECT id FROM notes ORDER BY id");
+            var ids = new List<long>();
+            while (rows.Read())
+            {
+                ids.Add(rows.GetInt64(0));
+            }
+
+            return ids;
+        });
+}
