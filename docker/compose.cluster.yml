@@ -1,6 +1,6 @@
 # One peer that survives its process: three that share its work and stand by for each other, and PostgreSQL for its journals (docs/cluster.md).
-#   POSTGRES_PASSWORD=… docker compose -f packaging/docker/compose.cluster.yml up --build
-#   docker compose -f packaging/docker/compose.cluster.yml exec peer-1 hyperspace cluster status
+#   POSTGRES_PASSWORD=… docker compose -f docker/compose.cluster.yml up --build
+#   docker compose -f docker/compose.cluster.yml exec peer-1 hyperspace cluster status
 # The peer's API is in each container: exec peer-2 hyperspace status.
 # Letters and digits only, since the password is part of an address.
 # The folder would name it, as it does the three peers of compose.yml. A cluster from before it had this name is found with '-p docker'.
@@ -9,8 +9,8 @@ name: hyperspace-cluster
 x-peer: &peer
   image: hyperspace
   build:
-    context: ../..
-    dockerfile: packaging/docker/Dockerfile
+    context: ..
+    dockerfile: docker/Dockerfile
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true

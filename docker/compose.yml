@@ -1,10 +1,10 @@
-# Three peers that find each other by multicast DNS: docker compose -f packaging/docker/compose.yml up --build
-# Ask one of them: docker compose -f packaging/docker/compose.yml exec peer-1 hyperspace peers
+# Three peers that find each other by multicast DNS: docker compose -f docker/compose.yml up --build
+# Ask one of them: docker compose -f docker/compose.yml exec peer-1 hyperspace peers
 x-peer: &peer
   image: hyperspace
   build:
-    context: ../..
-    dockerfile: packaging/docker/Dockerfile
+    context: ..
+    dockerfile: docker/Dockerfile
   command: [start, --mdns]
   restart: unless-stopped
   stop_grace_period: 30s

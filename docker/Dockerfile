@@ -1,4 +1,4 @@
-# One peer, built from the source: docker build -f packaging/docker/Dockerfile -t hyperspace .
+# One peer, built from the source: docker build -f docker/Dockerfile -t hyperspace .
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
