@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# A2A.AspNetCore 1.0.0-preview2 (NuGet) does not know a method of A2A 1.0, and says so under an id that nobody sent.
-# Guess: ListTaskPushNotificationConfigs is served or refused, and a refusal repeats the id of the request, as JSON-RPC 2.0 demands.
-# Behaviour: the package knows the method without its last letter only. The refusal of an unknown method turns the id 7 into the text "7".
-# Source: specification/a2a.proto of a2aproject/A2A at v1.0.1, service A2AService; JSON-RPC 2.0, section 5: "It MUST be the same".
+# A2A.AspNetCore 1.0.0-preview2 (NuGet) rejects an A2A 1.0 method as unknown and changes the request id in the error
+#   response.
+# Expected: The server handles or rejects ListTaskPushNotificationConfigs, and an error response repeats the request id,
+#   as JSON-RPC 2.0 requires.
+# Actual: The package recognises the method name only without its final "s". The "method not found" response converts
+#   the numeric id 7 to the string "7".
+# Source: Service A2AService in specification/a2a.proto of a2aproject/A2A v1.0.1; JSON-RPC 2.0, section 5: "It MUST be
+#   the same".
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"

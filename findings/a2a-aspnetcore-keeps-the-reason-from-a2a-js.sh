@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Over HTTP+JSON, @a2a-js/sdk 1.3.0 (npm) cannot tell why A2A.AspNetCore 1.0.0-preview2 (NuGet) refused something.
-# Guess: a task that does not exist gives the same typed error over both bindings, so that a client can branch on it.
-# Behaviour: JSON-RPC gives JsonRpcTaskNotFoundError with the server's words. HTTP+JSON gives a general error: the server sends a bare JSON string, not an error object.
-# Source: docs/specification.md of a2aproject/A2A at v1.0.1, 11.6: errors are the JSON of google.rpc.Status.
+# A2A.AspNetCore 1.0.0-preview2 (NuGet) returns HTTP+JSON errors that @a2a-js/sdk 1.3.0 (npm) cannot classify.
+# Expected: A missing task produces the same typed error over both bindings, so that the client can handle it.
+# Actual: JSON-RPC produces JsonRpcTaskNotFoundError with the server's message. HTTP+JSON produces a generic error,
+#   because the server sends a bare JSON string instead of an error object.
+# Source: docs/specification.md of a2aproject/A2A v1.0.1, section 11.6: errors use the JSON form of google.rpc.Status.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# A2A.AspNetCore 1.0.0-preview2 (NuGet) lists tasks by other rules over HTTP+JSON than over JSON-RPC.
-# Guess: both bindings of one agent take the same filters, with the names of the protocol.
-# Behaviour: over HTTP+JSON the state TASK_STATE_COMPLETED is refused with status 400 (it wants "Completed"), and includeArtifacts is ignored.
-# Source: specification/a2a.proto of a2aproject/A2A at v1.0.1, ListTasksRequest and TaskState; docs/specification.md, 11.5: enums by their string values; the client is @a2a-js/sdk 1.3.0 (npm).
+# A2A.AspNetCore 1.0.0-preview2 (NuGet) handles ListTasks filters differently over HTTP+JSON and JSON-RPC.
+# Expected: Both bindings accept the same filters, under the names that the protocol defines.
+# Actual: HTTP+JSON rejects TASK_STATE_COMPLETED with status 400 (it expects "Completed") and ignores includeArtifacts.
+#   The client is @a2a-js/sdk 1.3.0 (npm).
+# Source: ListTasksRequest and TaskState in specification/a2a.proto of a2aproject/A2A v1.0.1; docs/specification.md,
+#   section 11.5: enums are passed as their string values.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# A2A 1.0.0-preview2 (NuGet) names the webhook of a message in its own way, so that a server by A2A 1.0 never calls it.
-# Guess: PushNotificationConfig, set in SendMessageConfiguration, reaches the agent; or there is an error.
-# Behaviour: the message is answered as if no webhook had been asked for. The package writes "pushNotificationConfig", the protocol says "taskPushNotificationConfig".
-# Source: specification/a2a.proto of a2aproject/A2A at v1.0.0 and v1.0.1, message SendMessageConfiguration, field 2; the server is @a2a-js/sdk 1.3.0 (npm).
+# A2A 1.0.0-preview2 (NuGet) sends a message's webhook under the wrong field name, so an A2A 1.0 server never calls it.
+# Expected: A PushNotificationConfig set in SendMessageConfiguration reaches the agent, or the call fails.
+# Actual: The server processes the message as if it had no webhook. The package writes "pushNotificationConfig"; the
+#   protocol specifies "taskPushNotificationConfig". The server is @a2a-js/sdk 1.3.0 (npm).
+# Source: SendMessageConfiguration, field 2, in specification/a2a.proto of a2aproject/A2A v1.0.0 and v1.0.1.
 set -euo pipefail
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @a2a-js/sdk@1.3.0 express@5.1.0

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# A2A 1.0.0-preview2 (NuGet) cannot read a task that belongs to no context, and loses the answer.
-# Guess: a client by A2A 1.0 reads each task that another SDK writes with all fields that the protocol requires: id and status.
-# Behaviour: @a2a-js/sdk 1.3.0 (npm) leaves an empty contextId out, as ProtoJSON does; the .NET client throws JsonException, though the agent did the work.
-# Source: specification/a2a.proto of a2aproject/A2A at v1.0.1, message Task: context_id is not marked REQUIRED; AgentTask.ContextId of the package is.
+# A2A 1.0.0-preview2 (NuGet) cannot deserialize a task without a contextId, so the result is lost.
+# Expected: An A2A 1.0 client reads any task that has the required fields, id and status.
+# Actual: @a2a-js/sdk 1.3.0 (npm) omits an empty contextId, as ProtoJSON does. The .NET client throws JsonException
+#   although the agent completed the task.
+# Source: Task.context_id is not marked REQUIRED in specification/a2a.proto of a2aproject/A2A v1.0.1. The package
+#   declares AgentTask.ContextId as required.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @a2a-js/sdk@1.3.0

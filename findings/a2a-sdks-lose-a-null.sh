@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# @a2a-js/sdk 1.3.0 (npm) and A2A 1.0.0-preview2 (NuGet) read a part whose data is null as a part without content.
-# Guess: an agent that answers with the JSON value null (a lookup that found nothing) is understood.
-# Behaviour: both give an empty part, which no longer tells what it was, and write it on as {}.
-# Source: specification/a2a.proto of a2aproject/A2A at v1.0.1, message Part: data is any JSON value, "or null"; ProtoJSON reads null as a Value.
+# @a2a-js/sdk 1.3.0 (npm) and A2A 1.0.0-preview2 (NuGet) read a part whose data is null as an empty part.
+# Expected: An agent can return the JSON value null, for example for a lookup without a result.
+# Actual: Both SDKs lose the part's content type and serialize the part as {}.
+# Source: Message Part in specification/a2a.proto of a2aproject/A2A v1.0.1: data is any JSON value, "or null". ProtoJSON
+#   reads null as a Value.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @a2a-js/sdk@1.3.0

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# HttpAgent of @ag-ui/client 1.0.0 (npm) cannot read a run that a Python server sends with sse-starlette 3.5.0 (conda-forge).
-# Guess: both speak server-sent events, and the events are those of AG-UI, so the run's text arrives.
-# Behaviour: sse-starlette ends lines with CRLF; HttpAgent waits for two LF in a row, gets no event until the end, and then fails on all of them together.
-# Source: the WHATWG HTML standard, "Parsing an event stream": a line ends with CRLF, LF or CR. With sep="\n" the same server is read.
+# HttpAgent in @ag-ui/client 1.0.0 (npm) cannot parse a run streamed by sse-starlette 3.5.0 (Python, conda-forge).
+# Expected: The client receives the run's text, because the server sends valid AG-UI events as server-sent events.
+# Actual: sse-starlette ends lines with CRLF, but HttpAgent splits events only at two consecutive LFs. It buffers the
+#   whole stream and then fails to parse it. The same server works with sep="\n".
+# Source: WHATWG HTML Standard, "Parsing an event stream": a line ends with CRLF, LF or CR.
 set -euo pipefail
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @ag-ui/client@1.0.0 @ag-ui/core@1.0.0

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @ag-ui/a2a 0.0.6 (npm) shows "10" when an A2A agent streams 110 digit by digit in status messages, and no message when it comes as an artifact.
-# Guess: an adapter that joins the pieces 2, 1, 0 to 210 joins all pieces, and a task's result reaches the chat.
-# Behaviour: a piece that equals the text so far is dropped, though its message has an id of its own. Every run ends without an error.
-# Source: convertA2AEventToAGUIEvents guesses from a piece's text whether it is new or says everything again, and hands artifacts on as RAW events only. The package is built on the SDK for A2A 0.2.
+# @ag-ui/a2a 0.0.6 (npm) shows "10" when an A2A agent streams 110 digit by digit in status messages, and shows no
+#   message when the result is an artifact.
+# Expected: The adapter concatenates all chunks, as for 2, 1, 0 (210), and the task's result appears in the chat.
+# Actual: A chunk that equals the accumulated text is dropped, although it has its own message id. No run reports an
+#   error.
+# Source: convertA2AEventToAGUIEvents infers from a chunk's text whether it is a delta or the full text, and forwards
+#   artifacts only as RAW events. The package is built on the A2A 0.2 SDK.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @ag-ui/{a2a@0.0.6,client@1.0.5,core@1.0.5} @a2a-js/sdk@0.2.5

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @ag-ui/encoder 1.0.0 (npm) answers curl, and every client that prefers text, in its binary format.
-# Guess: a server that hands it the Accept header gets the format that the client likes best; whoever takes anything gets readable events.
-# Behaviour: it only looks whether the binary format is accepted at all, which "*/*" of curl, fetch and httpx says, and so does one with q=0.1.
-# Source: RFC 9110, section 12.5.1: q tells preference. EventEncoder asks about one format alone; the package's README promises content negotiation.
+# @ag-ui/encoder 1.0.0 (npm) selects its binary format for curl and for clients that prefer text but also accept */*.
+# Expected: The encoder selects the client's preferred format from the Accept header, and readable events if any format
+#   is acceptable.
+# Actual: The encoder checks only whether the binary format is acceptable. This is true for "*/*", which curl, fetch and
+#   httpx send, even with q=0.1.
+# Source: RFC 9110, section 12.5.1: q expresses preference. EventEncoder tests a single format, although the package's
+#   README advertises content negotiation.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @ag-ui/encoder@1.0.0 @ag-ui/core@1.0.0

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Microsoft.Agents.AI.A2A 1.22.0-preview.260918.1 (NuGet) gives an empty answer, and no error, when the other agent's task has failed.
-# Guess: RunAsync throws when the work was refused or has failed, or else the answer holds the other agent's words on it.
-# Behaviour: the answer has no messages, as if the agent had nothing to say. Only RawRepresentation still has the state and the reason.
-# Source: GetUserInputRequests in AgentTaskStatusExtensions.cs reads a status message only in the state input-required. A2A 1.0.1, 4.1.2: a status may have a message, in any state.
+# Microsoft.Agents.AI.A2A 1.22.0-preview.260918.1 (NuGet) returns an empty response and no error when the remote task
+#   fails.
+# Expected: RunAsync throws for a failed or rejected task, or the response contains the remote agent's status message.
+# Actual: The response has no messages. The state and the reason are available only in RawRepresentation.
+# Source: GetUserInputRequests in AgentTaskStatusExtensions.cs reads the status message only in the input-required
+#   state. A2A 1.0.1, section 4.1.2, allows a status message in any state.
 set -euo pipefail
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @a2a-js/sdk@1.3.0 express@5.1.0

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# @ai-sdk/mcp 2.0.108 (npm) gives a model the sound that an MCP tool returned as base64 text.
-# Guess: pictures reach the model as pictures, so sound reaches it as sound, or is left out.
-# Behaviour: only text and images are converted. Every other block becomes its own JSON as text: a minute of speech costs hundreds of thousands of tokens.
-# Source: toModelOutput of the tools that createMCPClient().tools() makes; an audio block is content of MCP since revision 2025-03-26.
+# @ai-sdk/mcp 2.0.108 (npm) passes audio from an MCP tool to the model as base64 text.
+# Expected: Audio is passed as audio, just as images are passed as images, or is omitted.
+# Actual: Only text and image blocks are converted. Any other block is serialized as JSON text, so a minute of speech
+#   costs hundreds of thousands of tokens.
+# Source: toModelOutput on the tools returned by createMCPClient().tools(). MCP has supported audio content since
+#   revision 2025-03-26.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @ai-sdk/mcp@2.0.108 @modelcontextprotocol/sdk@1.32.2

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @ai-sdk/mcp 2.0.108 (npm) tells a model that an MCP tool takes no arguments, when it takes them under any name or takes either of two.
-# Guess: the model gets the input schema that the MCP server has sent.
-# Behaviour: "additionalProperties" is always set to false. All that "properties" doesn't name is then forbidden, so the arguments that the server wants are not valid any more.
-# Source: JSON Schema 2020-12, section 10.3.2.3: additionalProperties looks only at "properties" and "patternProperties" beside it, not into anyOf; toolsFromDefinitions in src/tool/mcp-client.ts.
+# @ai-sdk/mcp 2.0.108 (npm) gives the model a schema that allows no arguments when an MCP tool defines them through
+#   additionalProperties or anyOf.
+# Expected: The model receives the input schema that the MCP server sent.
+# Actual: "additionalProperties" is always set to false. This forbids every name not listed in "properties", including
+#   the arguments that the server expects.
+# Source: toolsFromDefinitions in src/tool/mcp-client.ts. JSON Schema 2020-12, section 10.3.2.3: additionalProperties
+#   considers only the sibling "properties" and "patternProperties", not those inside anyOf.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @ai-sdk/mcp@2.0.108 ai@7.1.5 @modelcontextprotocol/sdk@1.32.2 ajv@8.17.1

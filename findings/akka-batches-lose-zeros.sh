@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# GroupedWithin of Akka.Streams 1.5.75 (NuGet) loses the number 0 and the first member of an enum when the stage behind it is busy.
-# Guess: a stage that makes batches hands on each element, whatever its value.
-# Behaviour: of seven votes in batches of two, the fifth is lost if it is Yes (the enum's 0), and kept if it is No. GroupedWeightedWithin loses a 0 that doesn't fit into a batch, even with nothing slow behind it. Both streams end without an error.
-# Source: GroupedWeightedWithin in Implementation/Fusing/Ops.cs (read as of October 2024) keeps the element that has to wait in a field, and takes default(T) there for no element.
+# GroupedWithin in Akka.Streams 1.5.75 (NuGet) drops the number 0 and the first member of an enum under backpressure.
+# Expected: A batching stage emits every element, regardless of its value.
+# Actual: With seven votes in batches of two, the fifth vote is dropped if it is Yes (enum value 0) but not if it is No.
+#   GroupedWeightedWithin drops a 0 that does not fit into the current batch, even without backpressure. Both streams
+#   complete without an error.
+# Source: GroupedWeightedWithin in Implementation/Fusing/Ops.cs (source as of October 2024) stores the pending element
+#   in a field and treats default(T) as "no element".
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

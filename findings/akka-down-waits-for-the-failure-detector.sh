@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# Akka.Cluster 1.5.74 (NuGet) keeps a dead member that was marked Down until the failure detector misses it, too.
-# Guess: who knows that a node is gone calls Cluster.Down, and the leader removes it within seconds, however patient the failure detector is.
-# Behaviour: the member is Down at once, but stays for the whole acceptable-heartbeat-pause. With 3 s it is gone 15 s later; with 25 s it is still there then.
-# Source: LeaderActionsOnConvergence in ClusterDaemon.cs looks for Down members among the unreachable or terminated ones only.
+# Akka.Cluster 1.5.74 (NuGet) does not remove a dead member marked Down until the failure detector also reports it
+#   unreachable.
+# Expected: After Cluster.Down, the leader removes the member within seconds, regardless of the failure detector's
+#   settings.
+# Actual: The member is marked Down immediately but remains for the whole acceptable-heartbeat-pause. After 15 s it has
+#   been removed if the pause is 3 s, and is still a member if the pause is 25 s.
+# Source: LeaderActionsOnConvergence in ClusterDaemon.cs looks for Down members only among unreachable or terminated
+#   members.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Akka 1.5.75 (NuGet) says that an actor system has terminated when only one of the callbacks of RegisterOnTermination has run.
-# Guess: `await system.Terminate()` returns after all of them, so that files and connections which they close are closed by then.
-# Behaviour: it waits for the one that was registered last. The earlier ones run afterwards, or never when the program ends first.
-# Source: the package's doc comment of ActorSystem.WhenTerminated, by which the task ends after the termination hooks have been executed.
+# Akka 1.5.75 (NuGet) reports an actor system as terminated after running only one RegisterOnTermination callback.
+# Expected: `await system.Terminate()` returns after all callbacks have run and closed their files and connections.
+# Actual: Terminate waits only for the last registered callback. The others run later, or never if the process exits
+#   first.
+# Source: The doc comment on ActorSystem.WhenTerminated states that the task completes after the termination hooks have
+#   been executed.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

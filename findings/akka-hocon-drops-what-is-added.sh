@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Akka 1.5.75 (NuGet) reads HOCON that adds to a list or to an object, and drops what was there or what was added.
-# Guess: settings that work with Akka on the JVM work here, or are refused; `akka.extensions += …` and a dispatcher based on another one are its usual idioms.
-# Behaviour: `a += b` sets a key named "a +". `${base} { … }` keeps the second object only, and GetInt then gives 0. There is no error.
-# Source: HOCON.md of lightbend/config, "The += field separator" and "Array and object concatenation"; Akka.NET's own page on HOCON describes a later parser that isn't in use.
+# The HOCON parser in Akka 1.5.75 (NuGet) loses values when a setting appends to a list or extends an object.
+# Expected: Configuration that works with Akka on the JVM either works or is rejected. `akka.extensions += …` and
+#   deriving one dispatcher from another are common idioms there.
+# Actual: `a += b` sets a key named "a +". `${base} { … }` retains only the second object, so GetInt returns 0 for an
+#   inherited key. No error is raised.
+# Source: HOCON.md of lightbend/config, "The += field separator" and "Array and object concatenation". The HOCON page of
+#   Akka.NET describes a newer parser that is not in use.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > settings.conf <<'CONF'

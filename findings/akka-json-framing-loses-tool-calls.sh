@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# JsonFraming of Akka.Streams 1.5.75 (NuGet) loses a tool call that carries a line of code with \" in it, and the calls after it.
-# Guess: it cuts any run of valid JSON objects into those objects, or else fails.
-# Behaviour: in JSON those two characters are written \\\". When the second of four calls has them, the first arrives and the stream ends without an error. When the third has them too, the two arrive as one piece.
-# Source: Proceed in Implementation/JsonObjectParser.cs (read as of October 2024) lets no backslash that follows another begin an escape, so the quote after three of them ends the string.
+# JsonFraming in Akka.Streams 1.5.75 (NuGet) drops a tool call whose code argument contains \", and the calls that
+#   follow it.
+# Expected: The stage splits any sequence of valid JSON objects into those objects, or fails.
+# Actual: JSON encodes these two characters as \\\". If the second of four calls contains them, only the first call is
+#   emitted and the stream completes without an error. If the third call also contains them, the two calls are emitted
+#   as one frame.
+# Source: Proceed in Implementation/JsonObjectParser.cs (source as of October 2024) never starts an escape sequence at a
+#   backslash that follows another backslash, so a quote after three backslashes ends the string.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

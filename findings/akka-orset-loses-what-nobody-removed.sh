@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# An ORSet of Akka.DistributedData 1.5.73 (NuGet) loses an element on all nodes when the next update exchanges another element.
-# Guess: with one writer and a sound network, a replicated set keeps what was added until somebody removes it.
-# Behaviour: "search" is added, and at once "v1" is exchanged for "v2" in one update. The other node drops "search", and its gossip takes it from the writer, too. With the exchange as two updates all is well.
-# Source: AddDeltaOperation.Merge of ORSet puts itself behind a later group of changes, so that the addition looks seen and removed. Akka on the JVM puts it in front (ORSet.scala).
+# ORSet in Akka.DistributedData 1.5.73 (NuGet) loses an added element on all nodes when the next update replaces a
+#   different element.
+# Expected: With one writer and a healthy network, a replicated set retains an element until it is removed.
+# Actual: The writer adds "search" and immediately replaces "v1" with "v2" in a single update. The other node drops
+#   "search", and gossip then removes it from the writer too. Nothing is lost if the replacement uses two updates.
+# Source: ORSet's AddDeltaOperation.Merge orders itself after a later delta group, so the addition appears to have been
+#   seen and removed. Akka on the JVM orders it first (ORSet.scala).
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

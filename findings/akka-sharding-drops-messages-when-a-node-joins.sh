@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# Akka.Cluster.Sharding 1.5.73 (NuGet) throws messages away when a second node joins a healthy cluster and shards move to it.
-# Guess: delivery is at most once, but a loss takes a fault or a full buffer. Akka.NET's page on sharding says that messages for a moving shard are buffered and then delivered.
-# Behaviour: the region that gives a shard away drops what it buffered at the start of the move, even when all of it came from its own node. Those Asks time out.
-# Source: the HandOff case in ShardRegion.cs does so on purpose, with a warning in the log, to keep the order of forwarded messages; "Shard Re-Balancing" in cluster-sharding.md leaves it out.
+# Akka.Cluster.Sharding 1.5.73 (NuGet) drops messages when shards are rebalanced to a second node that joins a healthy
+#   cluster.
+# Expected: Delivery is at-most-once, but messages are lost only after a fault or a buffer overflow. The Akka.NET
+#   documentation states that messages for a moving shard are buffered and then delivered.
+# Actual: The region that hands off a shard drops the messages it buffered at the start of the handoff, even if they all
+#   came from its own node. The affected Ask calls time out.
+# Source: The HandOff case in ShardRegion.cs drops them deliberately, with a logged warning, to preserve the order of
+#   forwarded messages. "Shard Re-Balancing" in cluster-sharding.md does not mention this.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

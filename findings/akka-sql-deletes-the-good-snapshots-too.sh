@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Akka.Persistence.Sql 1.5.73 (NuGet) deletes all four snapshots of an actor when it is told to delete those from the third on.
-# Guess: minSequenceNr is a lower bound, as the comment on SnapshotSelectionCriteria says, so that one can drop bad snapshots and go back to a good one.
-# Behaviour: it reports success and none is left. Akka's own store in files keeps the first two.
-# Source: DeleteAsync in Snapshot/SqlSnapshotStore.cs (read as of October 2024) looks only at the upper bounds of the criteria.
+# Akka.Persistence.Sql 1.5.73 (NuGet) deletes all four snapshots of an actor when the criteria select only the third and
+#   later ones.
+# Expected: minSequenceNr is a lower bound, as documented on SnapshotSelectionCriteria, so an application can delete bad
+#   snapshots and fall back to an earlier one.
+# Actual: The store reports success and no snapshot remains. Akka's local file store retains the first two.
+# Source: DeleteAsync in Snapshot/SqlSnapshotStore.cs (source as of October 2024) uses only the upper bounds of the
+#   criteria.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Akka.Persistence.Sql 1.5.73 (NuGet) shows an account's old event twice when an adapter splits it in two, if it is asked by the account's id.
-# Guess: an actor's recovery and all queries see the events that the journal's adapter makes of the stored ones.
-# Behaviour: recovery and the query by tag do. The query by persistence id gives the stored event, once for each event that the adapter made of it: one transfer appears as two.
-# Source: EventsByPersistenceIdSource in Query/SqlReadJournal.cs (read as of October 2024) calls the adapter, and puts the stored event in the place of each result.
+# In Akka.Persistence.Sql 1.5.73 (NuGet), a query by persistence id returns the stored event twice when an event adapter
+#   splits it in two.
+# Expected: Recovery and all queries return the events produced by the journal's event adapter.
+# Actual: Recovery and the query by tag return the adapted events. The query by persistence id returns the stored event
+#   once per adapted event, so one transfer appears as two.
+# Source: EventsByPersistenceIdSource in Query/SqlReadJournal.cs (source as of October 2024) calls the adapter but
+#   replaces each result with the stored event.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# CurrentEventsByTag of Akka.Persistence.Sql 1.5.73 (NuGet) ends after 499 of 1199 events when an adapter leaves out one obsolete event.
-# Guess: the query gives all events that have the tag, but for the one that the adapter drops.
-# Behaviour: it ends without an error after the page of 500 rows in which that event was. With none dropped it gives all 1200; CurrentAllEvents gives all in both cases.
-# Source: EventsByTag in Query/SqlReadJournal.cs (read as of October 2024) counts a page's events after the adapter, and takes any number but the page size for the last page.
+# CurrentEventsByTag in Akka.Persistence.Sql 1.5.73 (NuGet) returns only 499 of 1199 events when an event adapter drops
+#   one obsolete event.
+# Expected: The query returns every tagged event except the dropped one.
+# Actual: The query completes without an error after the 500-row page that contained the dropped event. If no event is
+#   dropped, it returns all 1200. CurrentAllEvents is correct in both cases.
+# Source: EventsByTag in Query/SqlReadJournal.cs (source as of October 2024) counts a page's events after adaptation and
+#   treats any count other than the page size as the last page.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

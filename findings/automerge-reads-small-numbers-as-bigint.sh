@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# @automerge/automerge 3.5.0 (npm) gives back every Uint as a BigInt, even 5, and Number.MAX_SAFE_INTEGER as well.
-# Guess: what fits into a JavaScript number is read as a number; only larger integers need BigInt, as for Int.
-# Behaviour: no Uint fits. Peers that store unsigned integers, such as Rust's u64, so hand JavaScript values that neither JSON.stringify nor "+ 1" takes.
-# Source: rust/automerge-wasm/src/interop.rs: SAFE_UINT ends at MIN_SAFE_INTEGER as u64, which is 0, and SAFE_INT ends before MAX_SAFE_INTEGER. The project's own test passes because assert.deepEqual takes 1n for 1.
+# @automerge/automerge 3.5.0 (npm) returns every Uint, even 5, as a BigInt, and does the same for
+#   Number.MAX_SAFE_INTEGER.
+# Expected: As with Int, a value that fits in a JavaScript number is returned as a number. Only larger integers need
+#   BigInt.
+# Actual: No Uint is returned as a number. Unsigned integers written by other peers, such as Rust's u64, therefore break
+#   JSON.stringify and arithmetic such as "+ 1".
+# Source: In rust/automerge-wasm/src/interop.rs, SAFE_UINT ends at MIN_SAFE_INTEGER as u64, which is 0, and SAFE_INT
+#   excludes MAX_SAFE_INTEGER. The project's own test passes because assert.deepEqual treats 1n as equal to 1.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @automerge/automerge@3.5.0

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @automerge/automerge 3.5.0 (npm) stores new Float64(5) as the number 5, but as the map {"value":5} in a list, in a nested object or in from().
-# Guess: Int, Uint and Float64 fix the type of a number, wherever in the document it is put.
-# Behaviour: that holds only for a direct assignment. Elsewhere peers get a map that looks like the wrapper itself, and nothing fails. A Counter works everywhere.
-# Source: javascript/src/numbers.ts: the classes let users "strictly specify the number type"; only import_value in proxies.ts knows them, while a new list or object is written as a whole.
+# @automerge/automerge 3.5.0 (npm) stores new Float64(5) as the map {"value":5} inside a list, a nested object or
+#   from().
+# Expected: Int, Uint and Float64 set a number's type anywhere in the document.
+# Actual: Only a direct assignment stores the number 5. Elsewhere, peers receive a map with the wrapper's shape, and no
+#   error is raised. Counter works in every position.
+# Source: javascript/src/numbers.ts states that the classes let users "strictly specify the number type". Only
+#   import_value in proxies.ts handles them; a new list or object is written as a whole.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @automerge/automerge@3.5.0

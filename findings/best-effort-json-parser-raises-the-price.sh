@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# best-effort-json-parser 1.5.1 (npm) reads a price of 0.0000005 ETH as 5 and no currency, as long as the answer is still being written.
-# Guess: what has already come in whole is read as JSON.parse will read it at the end; only the last, unfinished value may change.
-# Behaviour: JSON.stringify writes that number as 5e-7. The parser ends it at the "e", and takes the rest and the next name for one name: "e-7,\"currency\"".
-# Source: RFC 8259, section 6: a number may have an exponent; parseNumber in the package's dist/parse.js knows digits, "-" and "." only. partial-json 0.1.7 (npm) reads both alike.
+# best-effort-json-parser 1.5.1 (npm) reads a price of 0.0000005 ETH as 5 with no currency while the JSON is incomplete.
+# Expected: Complete values are parsed as JSON.parse would parse them. Only the last, unfinished value may change.
+# Actual: JSON.stringify writes the number as 5e-7. The parser ends the number at the "e" and joins the remainder with
+#   the next key: "e-7,\"currency\"". partial-json 0.1.7 (npm) parses both the incomplete and the complete input
+#   correctly.
+# Source: RFC 8259, section 6, allows an exponent. parseNumber in dist/parse.js accepts only digits, "-" and ".".
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts best-effort-json-parser@1.5.1 partial-json@0.1.7

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# @cloudflare/cabidela 0.2.4 (npm) says that a required object is missing when it is there and empty.
-# Guess: {"arguments": {}}, the call of a tool that takes none, has the member "arguments" that its schema requires.
-# Behaviour: an object counts as present only when one of the properties in its own schema was found, so {"city": "Bern"} is missing, too, where the schema lists none.
-# Source: JSON Schema 2020-12 (Validation), section 6.5.3: required is about names alone. The README's list of limitations does not have it; Ajv 8.17.1 takes all.
+# @cloudflare/cabidela 0.2.4 (npm) reports a required object as missing when it is present but empty.
+# Expected: {"arguments": {}}, a call to a tool without parameters, satisfies a schema that requires "arguments".
+# Actual: An object counts as present only if it has a property listed in its own schema. {"city": "Bern"} is therefore
+#   also reported as missing if the schema lists no properties. Ajv 8.17.1 accepts all of these inputs.
+# Source: JSON Schema 2020-12 (Validation), section 6.5.3: "required" checks only property names. The README does not
+#   list this limitation.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @cloudflare/cabidela@0.2.4 ajv@8.17.1

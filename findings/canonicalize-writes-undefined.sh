@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# canonicalize 4.0.0 (npm) writes the word undefined into its output, which then is no JSON.
-# Guess: what JSON.stringify leaves out (a method, a value whose toJSON() gives undefined) is left out of the canonical form, too.
-# Behaviour: such a member stays as `"name":undefined`. A signature over it cannot be checked by anybody who parses the text.
-# Source: canonicalize() in lib/canonicalize.js skips only values that are undefined themselves; RFC 8785 builds on ECMAScript's JSON.stringify.
+# canonicalize 4.0.0 (npm) writes the token undefined, which makes its output invalid JSON.
+# Expected: The canonical form omits the members that JSON.stringify omits, such as methods and values whose toJSON()
+#   returns undefined.
+# Actual: Such a member is written as `"name":undefined`. A verifier that parses the output cannot check a signature
+#   over it.
+# Source: canonicalize() in lib/canonicalize.js skips only values that are themselves undefined. RFC 8785 is based on
+#   ECMAScript's JSON.stringify.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts canonicalize@4.0.0

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# www-authenticate 0.6.3 and auth-header 1.0.0 (npm) read two challenges in one WWW-Authenticate header as one.
-# Guess: a server that offers two ways to pay, or Bearer beside Payment, in one header is understood as two challenges.
-# Behaviour: the second scheme's name becomes part of a parameter's name, or its parameters are added to the first one's; nothing is said.
-# Source: RFC 9110, section 11.6.1, allows several challenges in one header field, separated by commas; both parsers stop at one scheme.
+# www-authenticate 0.6.3 and auth-header 1.0.0 (npm) parse two challenges in one WWW-Authenticate header as a single
+#   challenge.
+# Expected: A header that offers two payment methods, or both Bearer and Payment, is parsed as two challenges.
+# Actual: The second scheme becomes part of a parameter name, or its parameters are merged into the first challenge. No
+#   error is raised.
+# Source: RFC 9110, section 11.6.1, allows several comma-separated challenges in one header field. Both parsers support
+#   only one scheme.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts www-authenticate@0.6.3 auth-header@1.0.0

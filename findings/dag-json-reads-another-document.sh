@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# @ipld/dag-json 11.0.1 (npm) writes a map with the single key "/" and reads it back as bytes, or not at all.
-# Guess: the encoder refuses what the format cannot say; a table of HTTP routes or folders has "/" as a key.
-# Behaviour: encode() accepts both, and only the reader of the block notices.
-# Source: the DAG-JSON specification, "Reserved namespace": such maps cannot be encoded; encode() does not look for them.
+# @ipld/dag-json 11.0.1 (npm) encodes a map whose only key is "/", then decodes it as bytes or fails to decode it.
+# Expected: The encoder rejects values that the format cannot represent. The key "/" is common in tables of HTTP routes
+#   or directories.
+# Actual: encode() accepts both maps. The problem appears only when the block is decoded.
+# Source: DAG-JSON specification, "Reserved namespace": such maps cannot be encoded. encode() does not check for them.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @ipld/dag-json@11.0.1

@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# eth-account 0.13.7 (conda-forge) cannot sign or verify an EIP-712 document that brings a type it doesn't use, though its primaryType says what is signed.
-# Guess: a document that viem and MetaMask sign is one for Python, too; applications send the types of all their messages with each.
-# Behaviour: "Unable to determine primary type". The document's own primaryType is only compared with what was guessed from the types.
-# Source: encode_typed_data(full_message=…), whose documentation calls primaryType optional; EIP-712 makes it part of eth_signTypedData. viem is 2.58.13 (npm).
+# eth-account 0.13.7 (Python, conda-forge) cannot sign or verify an EIP-712 document that declares an unused type, even
+#   if primaryType is set.
+# Expected: A document that viem 2.58.13 (npm) and MetaMask sign also works in Python. Applications send the types of
+#   all their messages with each document.
+# Actual: Encoding fails with "Unable to determine primary type". The library infers the primary type from the type
+#   definitions and uses the document's primaryType only for comparison.
+# Source: encode_typed_data(full_message=…), whose documentation describes primaryType as optional. EIP-712 includes
+#   primaryType in eth_signTypedData.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts viem@2.58.13

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# ethers 6.17.0 (npm) refuses EIP-712 documents whose struct type refers to itself, as a tree does; viem and MetaMask sign them.
-# Guess: a message that one wallet library signs can be verified by another.
-# Behaviour: "circular type reference", although the data is finite. MetaMask's and viem's digests agree.
-# Source: TypedDataEncoder's constructor; EIP-712, "Rationale for encodeData", leaves only *cyclical data* undefined and says that recursive types can be supported.
+# ethers 6.17.0 (npm) rejects EIP-712 documents with a recursive struct type, such as a tree, which viem and MetaMask
+#   sign.
+# Expected: A message signed with one wallet library can be verified with another.
+# Actual: ethers throws "circular type reference" although the data is finite. MetaMask and viem compute the same
+#   digest.
+# Source: The TypedDataEncoder constructor. EIP-712, "Rationale for encodeData", leaves only cyclical data undefined and
+#   states that recursive types can be supported.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts ethers@6.17.0 viem@2.58.13 @metamask/eth-sig-util@8.2.0

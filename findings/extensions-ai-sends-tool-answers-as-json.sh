@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Microsoft.Extensions.AI.OpenAI 11.0.1 (NuGet) gives a model what an MCP tool says as the JSON of .NET objects, and pictures as base64 text.
-# Guess: a tool's text reaches the model as that text, whichever of OpenAI's two interfaces is behind IChatClient.
-# Behaviour: over the Responses API it does, and a picture is a picture. Over Chat Completions every answer is serialized: quotes are escaped twice, a photo costs a fortune in tokens.
-# Source: McpClientTool of ModelContextProtocol 2.4.0 (NuGet) returns TextContent and DataContent; OpenAIChatClient serializes every result that isn't a string.
+# Microsoft.Extensions.AI.OpenAI 11.0.1 (NuGet) sends MCP tool results to the model as serialized .NET objects, with
+#   images as base64 text.
+# Expected: A tool's text reaches the model unchanged, whichever OpenAI API the IChatClient uses.
+# Actual: The Responses API client sends text as text and images as images. The Chat Completions client serializes every
+#   result, so quotes are escaped twice and an image consumes a large number of tokens.
+# Source: McpClientTool in ModelContextProtocol 2.4.0 (NuGet) returns TextContent and DataContent. OpenAIChatClient
+#   serializes every result that is not a string.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > server.cs <<'CS'

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @fastify/sse 0.6.0 (npm) sends the first event of a list without its id, so a client that loses the connection there gets that event again, each time.
-# Guess: { id: i, data } with i counting up from 0, as in the package's own README, gives the events the ids 0, 1, 2 and so on.
-# Behaviour: an id of 0 is left out. The client has nothing for Last-Event-ID then, and the server begins anew. Counted from 1, or with "0" as text, all is well. retry: 0 is left out, too.
-# Source: HTML Standard, "Server-sent events": any string without NULL may be an id; formatSSEMessage in the package's index.js asks `if (message.id)`.
+# @fastify/sse 0.6.0 (npm) omits the event id 0, so a client that disconnects after that event receives it again on
+#   every reconnect.
+# Expected: { id: i, data } with i starting at 0, as in the package's README, produces the ids 0, 1, 2 and so on.
+# Actual: The id 0 is omitted. The client has no Last-Event-ID to send, so the server restarts from the beginning. Ids
+#   that start at 1 and the string "0" work. retry: 0 is also omitted.
+# Source: formatSSEMessage in index.js tests `if (message.id)`. HTML Standard, "Server-sent events": any string without
+#   NULL is a valid id.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @fastify/sse@0.6.0 fastify@5.12.10 eventsource-parser@3.1.1

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# fetch-event-stream 0.1.6 (npm) removes all white space at the start of an event's data.
-# Guess: one space after the colon belongs to the format and the rest to the text; a model that streams code token by token relies on it.
-# Behaviour: "data:     return 1" gives "return 1": the indentation of streamed Python is lost.
-# Source: the WHATWG HTML standard, "Interpreting an event stream": if the value starts with a space, remove *that* character. `parse-sse` 0.1.0 does.
+# fetch-event-stream 0.1.6 (npm) strips all leading whitespace from an event's data.
+# Expected: Only the first space after the colon is removed. Code that a model streams token by token depends on the
+#   remaining whitespace.
+# Actual: "data:     return 1" yields "return 1", so streamed Python loses its indentation.
+# Source: WHATWG HTML Standard, "Interpreting an event stream": if the value starts with a space, only that character is
+#   removed. parse-sse 0.1.0 follows this rule.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts fetch-event-stream@0.1.6

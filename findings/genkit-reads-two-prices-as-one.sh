@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @genkit-ai/mcp 1.42.0 (npm) reads the prices [12, 34] of a tool in mcp 1.28.1 (Python, conda-forge) as "1234".
-# Guess: a list that a Python tool returns reaches a Genkit agent as a list, or at least as two texts.
-# Behaviour: without a return type, Python sends one text block per item. Genkit puts them together with nothing in between. With "-> list[int]", all is well.
-# Source: MCP 2025-11-25, "Tools", Tool Result: content may have several items; toText in src/util/tools.ts joins them with ''. So it goes for the texts of an error, too.
+# @genkit-ai/mcp 1.42.0 (npm) reads the list [12, 34] from a tool written with mcp 1.28.1 (Python, conda-forge) as
+#   "1234".
+# Expected: A list returned by a Python tool reaches the Genkit agent as a list, or at least as two strings.
+# Actual: Without a return annotation, the Python SDK sends one text block per item. Genkit concatenates the blocks
+#   without a separator, and does the same for error text. The annotation "-> list[int]" avoids the problem.
+# Source: MCP 2025-11-25, "Tools", Tool Result: content may contain several items. toText in src/util/tools.ts joins
+#   them with ''.
 set -euo pipefail
 command -v micromamba > /dev/null || { echo 'Skipped: this needs micromamba.'; exit 0; }
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# @google/adk 2.0.0 (npm) tells Gemini that a tool's address has no members, when the tool is written in Python with mcp 1.28.1 (conda-forge).
-# Guess: the model gets the input schema of an MCP tool, or as much of it as Gemini's own schemas can say; members and descriptions are in those.
-# Behaviour: a Pydantic model is a $ref, which becomes an object without properties, so street and city are never mentioned. An optional argument loses its description.
-# Source: toGeminiSchema in dist/esm/utils/gemini_schema_util.js never looks into $defs, and takes one side of Pydantic's "anyOf" for the whole.
+# @google/adk 2.0.0 (npm) declares an object parameter to Gemini without its properties when the tool is written with
+#   mcp 1.28.1 (Python, conda-forge).
+# Expected: The model receives as much of the tool's input schema as Gemini's schema format supports, which includes
+#   properties and descriptions.
+# Actual: A Pydantic model is a $ref, which is converted to an object without properties, so the address has no street
+#   or city. An optional argument loses its description.
+# Source: toGeminiSchema in dist/esm/utils/gemini_schema_util.js does not resolve $defs, and replaces a schema that has
+#   Pydantic's "anyOf" with one of its branches.
 set -euo pipefail
 command -v micromamba > /dev/null || { echo 'Skipped: this needs micromamba.'; exit 0; }
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# http-message-signatures 1.0.6 (npm) signs https://api.example in a way that no server can verify, not even one with the same package.
-# Guess: an address without a path means the same with and without its last slash; fetch() sends "GET /" for both.
-# Behaviour: @path is signed as "/", as it is sent, but @target-uri as the caller wrote it. So it goes for a written-out :443 and for a space in the query, too.
-# Source: RFC 9421, section 2.2.2: @target-uri is the target URI of RFC 9110, section 7.1, which the server puts together from what it received.
+# http-message-signatures 1.0.6 (npm) produces a signature for https://api.example that no server can verify, even with
+#   the same package.
+# Expected: A URL without a path is equivalent to the same URL with a trailing slash. fetch() sends "GET /" for both.
+# Actual: @path is signed as "/", which matches the request, but @target-uri is signed as the caller wrote it. An
+#   explicit :443 or a space in the query has the same effect.
+# Source: RFC 9421, section 2.2.2: @target-uri is the target URI of RFC 9110, section 7.1, which the server reconstructs
+#   from the request.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts http-message-signatures@1.0.6

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Hyperion 0.12.2 (NuGet), with versionTolerance on, reads Ann's payment to Bob as Bob's to Ann once the member From is called Sender.
-# Guess: the option writes the names of fields into each message, so a renamed member is empty or an error, and the one that kept its name keeps its value.
-# Behaviour: values are dealt out in the alphabetical order of the reader's fields. There is no error.
-# Source: TypeEx.GetTypeFromManifestVersion reads the names and throws them away. Issue 31 of akkadotnet/Hyperion, of 2017, calls the option unfinished.
+# Hyperion 0.12.2 (NuGet), with versionTolerance enabled, swaps a payment's payer and payee after the member From is
+#   renamed to Sender.
+# Expected: The option writes field names into each message, so a renamed member is empty or causes an error, and an
+#   unchanged member retains its value.
+# Actual: Values are assigned in the alphabetical order of the reader's fields. No error is raised.
+# Source: TypeEx.GetTypeFromManifestVersion reads the field names and discards them. Issue 31 of akkadotnet/Hyperion
+#   (2017) describes the option as unfinished.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 release() {

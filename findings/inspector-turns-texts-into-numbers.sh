@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# @modelcontextprotocol/inspector 2.12.0 (npm) sends the number 12345678901234567000 for --tool-arg id=12345678901234567890, to a tool that asks for a string.
-# Guess: the Inspector knows the tool's schema, so a parameter of type "string" is sent as typed.
-# Behaviour: whatever parses as JSON is sent as that, so identifiers lose their type, some also digits; "1.0" becomes 1.
-# Source: the command line's parser of key=value pairs; the tool's schema says {"id": {"type": "string"}}.
+# @modelcontextprotocol/inspector 2.12.0 (npm) sends --tool-arg id=12345678901234567890 as the number
+#   12345678901234567000, although the parameter is a string.
+# Expected: The Inspector has the tool's schema, so it sends a parameter of type "string" unchanged.
+# Actual: Any value that parses as JSON is sent as that JSON value. Identifiers lose their type and sometimes digits,
+#   and "1.0" becomes 1.
+# Source: The CLI's parser for key=value pairs. The tool's schema declares {"id": {"type": "string"}}.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @modelcontextprotocol/inspector@2.12.0 @modelcontextprotocol/sdk@1.32.2

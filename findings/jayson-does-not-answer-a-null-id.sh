@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# jayson 5.0.0 (npm) does not answer a JSON-RPC 2.0 call whose id is null.
-# Guess: only a call without the member "id" is a notification; one with "id": null is answered with "id": null.
-# Behaviour: the method runs and there is no reply, since null counts as "no id".
-# Source: Utils.Request.isNotification in lib/utils.js; JSON-RPC 2.0, section 4.1, defines a notification as a request *without* an "id" member.
+# jayson 5.0.0 (npm) does not respond to a JSON-RPC 2.0 request whose id is null.
+# Expected: Only a request without an "id" member is a notification. A request with "id": null receives a response with
+#   "id": null.
+# Actual: The method runs but no response is sent, because null is treated as a missing id.
+# Source: Utils.Request.isNotification in lib/utils.js. JSON-RPC 2.0, section 4.1, defines a notification as a request
+#   without an "id" member.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts jayson@5.0.0

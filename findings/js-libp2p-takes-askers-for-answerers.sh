@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# js-libp2p 3.3.11 (npm) lists a protocol as spoken by a peer that only ever asked in it.
-# Guess: the peer store's protocols of a peer are those that it says it handles, by Identify; so a DHT client never looks like a DHT server.
-# Behaviour: each stream that a peer opens adds its protocol to that list, and a call back in it then fails. Identify told otherwise before.
-# Source: dist/src/connection.js of libp2p merges the negotiated protocol of an inbound stream into the peer store.
+# js-libp2p 3.3.11 (npm) records a peer as supporting a protocol that the peer has used only as a client.
+# Expected: The peer store lists the protocols that a peer advertises through Identify, so a DHT client never appears to
+#   be a DHT server.
+# Actual: Every inbound stream adds its protocol to the remote peer's list, although Identify did not advertise it.
+#   Dialing the peer with that protocol then fails.
+# Source: dist/src/connection.js in libp2p merges the negotiated protocol of an inbound stream into the peer store.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts libp2p@3.3.11 @libp2p/tcp@11.0.28 @libp2p/identify@4.1.14 @libp2p/noise@17.0.3 @libp2p/yamux@8.0.3

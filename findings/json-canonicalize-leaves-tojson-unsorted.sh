@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# json-canonicalize 3.0.1 (npm) does not sort the members of what toJSON() returns.
-# Guess: two equal documents have one canonical form (RFC 8785), whichever class their parts come from, so a signature fits both.
-# Behaviour: the result of toJSON() is written by JSON.stringify in the order of insertion. A Buffer or a decimal class is enough.
-# Source: canonicalize() in json-canonicalize; RFC 8785, section 3.2.3, sorts the properties of every object. The package `canonicalize` 4.0.0 sorts.
+# json-canonicalize 3.0.1 (npm) does not sort the members of an object returned by toJSON().
+# Expected: Equal documents have the same canonical form (RFC 8785) regardless of the classes they were built from, so
+#   one signature is valid for both.
+# Actual: The result of toJSON() is written by JSON.stringify in insertion order. A Buffer or a decimal class triggers
+#   this. The package canonicalize 4.0.0 sorts these members.
+# Source: canonicalize() in json-canonicalize. RFC 8785, section 3.2.3, requires the properties of every object to be
+#   sorted.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts json-canonicalize@3.0.1

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# json-rpc-2.0 1.8.1 (npm) answers a batch of one call with an object, not with an array.
-# Guess: whoever sends a batch gets a batch back; a client that builds its batches by a loop will send one of a single call.
-# Behaviour: the server unwraps the array as soon as it holds one response. A batch of two calls, one a notification, is such a case, too.
-# Source: JSONRPCServer.receive (dist/server.js: `if (responses.length === 1)`); JSON-RPC 2.0, section 6, says that the server responds with an Array.
+# json-rpc-2.0 1.8.1 (npm) responds to a batch of one request with an object instead of an array.
+# Expected: The response to a batch is an array. A client that builds batches in a loop will sometimes send a batch of
+#   one.
+# Actual: The server unwraps any array that contains exactly one response. This also affects a batch of one request and
+#   one notification.
+# Source: JSONRPCServer.receive in dist/server.js tests `if (responses.length === 1)`. JSON-RPC 2.0, section 6,
+#   specifies an Array.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts json-rpc-2.0@1.8.1

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# JsonSchema.Net 8.0.5 (NuGet) refuses a keyword that it doesn't know, unless the schema names its dialect.
-# Guess: unknown keywords are notes for others, as JSON Schema says. Many MCP tools write no "$schema", and some have OpenAPI's "example".
-# Behaviour: without "$schema" the dialect "v1/2026" counts (Dialect.Default), which forbids them. With "$schema" of draft 2020-12 the same schema is read.
+# JsonSchema.Net 8.0.5 (NuGet) rejects unknown keywords unless the schema declares its dialect.
+# Expected: Unknown keywords are treated as annotations. Many MCP tools omit "$schema", and some use OpenAPI's "example"
+#   keyword.
+# Actual: Without "$schema", the library uses the dialect "v1/2026" (Dialect.Default), which forbids unknown keywords.
+#   The same schema is accepted if "$schema" names draft 2020-12.
 # Source: JSON Schema 2020-12, section 4.3.1: unknown keywords SHOULD be treated as annotations.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# JsonSchema.Net 8.0.5 (NuGet) throws when a schema with an "$id" is read a second time in one process.
-# Guess: reading text has no lasting effect, so a tool's schema can be read again whenever its server lists it again.
-# Behaviour: each schema that is read is added to a registry of the whole process, and the second one of an "$id" is an error, even if both are equal.
-# Source: JsonSchema.FromText with BuildOptions.Default, which registers schemas for the whole process.
+# JsonSchema.Net 8.0.5 (NuGet) throws when a process parses a schema with the same "$id" twice.
+# Expected: Parsing has no side effects, so a tool's schema can be parsed each time its server lists it.
+# Actual: Every parsed schema is added to a process-wide registry. A second schema with the same "$id" is an error, even
+#   if the two are identical.
+# Source: JsonSchema.FromText with BuildOptions.Default registers schemas globally.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# json-schema-to-zod 2.8.1 (npm) refuses a property whose name matches none of a schema's patterns.
-# Guess: a tool's JSON Schema and the Zod schema made from it accept the same arguments.
-# Behaviour: with "patternProperties" alone, every value must fit the patterns' schemas, whatever its name is.
-# Source: parseObject writes z.record(z.string(), …) for all names; JSON Schema 2020-12, section 10.3.2.2, applies the schema to matching names only.
+# json-schema-to-zod 2.8.1 (npm) applies patternProperties to properties whose names match no pattern.
+# Expected: A tool's JSON Schema and the Zod schema generated from it accept the same arguments.
+# Actual: If a schema has only "patternProperties", every value must match the pattern schemas, regardless of its name.
+# Source: parseObject generates z.record(z.string(), …) for all names. JSON Schema 2020-12, section 10.3.2.2, applies
+#   each schema only to matching names.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts json-schema-to-zod@2.8.1 zod@3.25.76 ajv@8.17.1

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @lancedb/lancedb 0.37.1 (npm) deletes all memories of all users when it is told to delete those with "userId" <> 'ann'.
-# Guess: double quotes stand around the name of a column, as in SQL and in PostgreSQL, where such names need them; or there is an error.
-# Behaviour: they make a text of it, and the text userId is never 'ann'. A search by "userId" = 'ann' finds nothing, and says nothing. Without quotes, or with backticks, all is well.
-# Source: ISO SQL, <delimited identifier>. LanceDB's documentation, "SQL identifiers and strings", wants backticks in filters; its own error message lists the valid fields in double quotes.
+# @lancedb/lancedb 0.37.1 (npm) deletes the rows of all users when given the filter "userId" <> 'ann'.
+# Expected: Double quotes delimit a column name, as in standard SQL and in PostgreSQL, which requires them for
+#   mixed-case names. Otherwise the filter is rejected.
+# Actual: Double quotes create a string literal, and the string userId never equals 'ann'. Likewise, "userId" = 'ann'
+#   matches no rows and raises no error. Unquoted names and backticks work.
+# Source: ISO SQL, <delimited identifier>. LanceDB's documentation ("SQL identifiers and strings") requires backticks in
+#   filters, but its error message lists the valid fields in double quotes.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @lancedb/lancedb@0.37.1 apache-arrow@18.1.0

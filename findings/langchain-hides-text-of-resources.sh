@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# @langchain/mcp-adapters 2.0.3 (npm) hides text from the model when an MCP server returns it as an embedded resource.
-# Guess: text is text; a tool that reads a file and returns its content as a resource answers the model's question.
-# Behaviour: the message's content is empty and its status "success"; the text lies in `artifact`, which no model sees.
-# Source: the default outputHandling of MultiServerMCPClient sends resources to the artifact, also when they are plain text.
+# @langchain/mcp-adapters 2.0.3 (npm) does not pass text to the model when an MCP server returns it as an embedded
+#   resource.
+# Expected: The model receives the content of a text file that a tool returns as a resource.
+# Actual: The message has empty content and the status "success". The text is in `artifact`, which is not sent to the
+#   model.
+# Source: The default outputHandling of MultiServerMCPClient routes all resources to the artifact, including plain text.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @langchain/mcp-adapters@2.0.3 @langchain/core@1.5.1 @modelcontextprotocol/sdk@1.32.2

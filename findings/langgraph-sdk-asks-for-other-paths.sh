@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# @langchain/langgraph-sdk 1.17.0 (npm) can't use a server that has the paths of LangChain's Agent Protocol, and no others.
-# Guess: it can, as its own server "implements a superset of this protocol".
-# Behaviour: it asks for that server's own paths; those of the protocol are in the right column.
+# @langchain/langgraph-sdk 1.17.0 (npm) cannot use a server that implements only the paths of LangChain's Agent
+#   Protocol.
+# Expected: The SDK works with such a server, because the SDK's own server "implements a superset of this protocol".
+# Actual: The SDK requests paths specific to its own server. The output shows them on the left and the protocol's paths
+#   on the right.
 # Source: README.md and openapi.json (0.1.6) of langchain-ai/agent-protocol.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# @langchain/langgraph-sdk 1.17.0 (npm) looks for a stream that was cut at another address than its server named.
-# Guess: the server at http://HOST/api answers "Location: /api/threads/t/runs/r/stream", and is asked there for the rest.
-# Behaviour: the header's text is put behind the base address, so that /api stands there twice. A server below a path must leave its path out.
-# Source: RFC 9110, section 10.2.2: Location is a URI reference, resolved against the URI of the request.
+# @langchain/langgraph-sdk 1.17.0 (npm) resumes an interrupted stream at the wrong URL when the base URL has a path.
+# Expected: If the server at http://HOST/api responds with "Location: /api/threads/t/runs/r/stream", the client resumes
+#   at that path.
+# Actual: The header value is appended to the base URL, so /api appears twice. A server mounted under a path prefix must
+#   omit the prefix from the header.
+# Source: RFC 9110, section 10.2.2: Location is a URI reference, resolved against the request URI.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @langchain/langgraph-sdk@1.17.0

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# fetch() of @libp2p/http-fetch 4.0.4 (npm) sends no query, and calls each text that it sends text/plain, whatever the caller says.
-# Guess: a fetch() for libp2p sends over its stream the request that the usual fetch() sends over TCP.
-# Behaviour: /search?q=agents arrives as /search, and JSON with the header content-type: application/json as text/plain, so that a server by the usual rules doesn't parse it.
-# Source: dist/src/send-request.js writes url.pathname without url.search; dist/src/body/string.js sets the type over the caller's. Fetch Standard: only without a Content-Type is one added.
+# fetch() in @libp2p/http-fetch 4.0.4 (npm) drops the query string and sends every string body as text/plain, overriding
+#   the caller's content type.
+# Expected: fetch() over libp2p sends the same request as the standard fetch() over TCP.
+# Actual: /search?q=agents arrives as /search. A JSON body with content-type: application/json arrives as text/plain, so
+#   a typical server does not parse it.
+# Source: dist/src/send-request.js writes url.pathname without url.search, and dist/src/body/string.js overwrites the
+#   content type. The Fetch Standard adds a Content-Type only if none is set.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @libp2p/http-fetch@4.0.4 libp2p@3.3.11 @libp2p/tcp@11.0.28 @libp2p/noise@17.0.3 @libp2p/yamux@8.0.3

@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# @libp2p/opentelemetry-metrics 2.0.29 (npm) reports 300 seconds for 0.3, where @libp2p/prometheus-metrics 5.0.31 (npm) reports 0.3.
-# Guess: two implementations of js-libp2p's Metrics give the same number under the same name, so dashboards and alarms outlive a change from one to the other.
-# Behaviour: timers count milliseconds, also in metrics whose name ends in _seconds, and no unit says so.
-# Source: timer() in metric-group.ts records a difference of Date.now(); @libp2p/interface names no unit. @libp2p/kad-dht 16.4.5 times its …_operation_time_seconds as is done here.
+# @libp2p/opentelemetry-metrics 2.0.29 (npm) reports a duration of 0.3 seconds as 300, while @libp2p/prometheus-metrics
+#   5.0.31 (npm) reports 0.3.
+# Expected: Both implementations of js-libp2p's Metrics interface report the same value for the same metric, so
+#   dashboards and alerts work with either.
+# Actual: The OpenTelemetry timers record milliseconds and declare no unit, even for metrics whose names end in
+#   _seconds.
+# Source: timer() in metric-group.ts records a difference of Date.now() values, and @libp2p/interface specifies no unit.
+#   @libp2p/kad-dht 16.4.5 measures …_operation_time_seconds in the same way as this script.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts libp2p@3.3.11 @libp2p/{opentelemetry-metrics@2.0.29,prometheus-metrics@5.0.31} prom-client@15.1.3 @opentelemetry/{api@1.9.1,sdk-metrics@2.12.2}

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# A tool of ModelContextProtocol.AspNetCore 2.4.0 (NuGet) is missing for @modelcontextprotocol/client 2.6.0 (npm) when an optional argument is also sent as a header.
-# Guess: [McpHeader("Region")] on `string? region = null` gives a header when there is a region, and none when there isn't.
-# Behaviour: the argument's type is then written as ["string","null"]. The client takes that for no primitive type, and drops the tool; in the older revision it is there.
-# Source: MCP 2026-07-28, "Streamable HTTP", Schema Extension: strings, integers and booleans only; its table has a row for arguments that are null. The .NET client keeps such tools.
+# @modelcontextprotocol/client 2.6.0 (npm) drops a tool served by ModelContextProtocol.AspNetCore 2.4.0 (NuGet) if an
+#   optional argument is mapped to a header.
+# Expected: [McpHeader("Region")] on `string? region = null` produces a header only when a region is supplied.
+# Actual: The server declares the argument's type as ["string","null"]. The JavaScript client does not consider this a
+#   primitive type and drops the tool. The tool is listed under revision 2025-11-25, and by the .NET client.
+# Source: MCP 2026-07-28, "Streamable HTTP", Schema Extension, allows only strings, integers and booleans, but its table
+#   has a row for null arguments.
 set -euo pipefail
 dir=$(mktemp -d); server=; trap '[ -z "$server" ] || kill "$server"; rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @modelcontextprotocol/client@2.6.0

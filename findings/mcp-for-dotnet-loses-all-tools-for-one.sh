@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# One tool of ModelContextProtocol 2.4.0 (NuGet) that takes any JSON value hides all tools of its server from @modelcontextprotocol/sdk 1.32.2 (npm).
-# Guess: an argument of type JsonElement or object is listed like any other; at worst the client leaves out that one tool.
-# Behaviour: the argument's schema is written as `true`, which the client does not read, and listTools() throws. With a [Description] it is an object, and all is well.
-# Source: JSON Schema 2020-12, section 4.3.2, knows true as a schema; ToolSchema in the client's types.js wants an object for each property.
+# One ModelContextProtocol 2.4.0 (NuGet) tool that accepts any JSON value prevents @modelcontextprotocol/sdk 1.32.2
+#   (npm) from listing any of the server's tools.
+# Expected: An argument of type JsonElement or object is listed like any other. At worst, the client omits that one
+#   tool.
+# Actual: The server writes the argument's schema as `true`. The client rejects this and listTools() throws. Adding a
+#   [Description] makes the schema an object, which works.
+# Source: JSON Schema 2020-12, section 4.3.2, allows true as a schema. ToolSchema in the client's types.js requires an
+#   object for each property.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @modelcontextprotocol/sdk@1.32.2

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# A tool of ModelContextProtocol 2.4.0 (NuGet) with a TimeOnly refuses the times that its schema asks for, and answers with times that clients refuse.
-# Guess: a value that fits a tool's schema can be read by the tool, and its answers fit the schema.
-# Behaviour: the schema says "format": "time", which always has an offset (08:30:00Z); the tool reads and writes only times without one.
-# Source: JSON Schema 2020-12 (Validation), section 7.3.1: time is the full-time of RFC 3339. The client is @modelcontextprotocol/sdk 1.32.2 (npm), which checks formats.
+# A ModelContextProtocol 2.4.0 (NuGet) tool that uses TimeOnly rejects times that match its schema and returns times
+#   that clients reject.
+# Expected: A tool accepts values that match its input schema and returns values that match its output schema.
+# Actual: The schema declares "format": "time", which requires an offset (08:30:00Z), but the tool reads and writes only
+#   times without an offset. The client is @modelcontextprotocol/sdk 1.32.2 (npm), which validates formats.
+# Source: JSON Schema 2020-12 (Validation), section 7.3.1: "time" is the full-time production of RFC 3339.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @modelcontextprotocol/sdk@1.32.2

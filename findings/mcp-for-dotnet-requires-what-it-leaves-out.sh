@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# A tool of ModelContextProtocol 2.4.0 (NuGet) that finds nothing is an error to the clients of @modelcontextprotocol/sdk 1.32.2 (npm).
-# Guess: a result with `string? Note` may be without a note, and a result of type `Answer?` may be null: both are in the type from which the schema is made.
-# Behaviour: the schema requires every member of a record, and the result leaves out those that are null. A null result has no structured content, which is required, too.
-# Source: the output schema of a tool with UseStructuredContent; McpJsonUtilities.DefaultOptions leaves out nulls. MCP 2025-11-25, "Output Schema": servers MUST conform to it.
+# A ModelContextProtocol 2.4.0 (NuGet) tool that returns null, or a record with a null member, fails validation in
+#   @modelcontextprotocol/sdk 1.32.2 (npm).
+# Expected: A `string? Note` member and an `Answer?` result may be null, because the schema is generated from these
+#   nullable types.
+# Actual: The schema requires every member of the record, but the result omits null members. A null result has no
+#   structured content, which is also required.
+# Source: The output schema of a tool with UseStructuredContent; McpJsonUtilities.DefaultOptions omits nulls. MCP
+#   2025-11-25, "Output Schema": servers MUST conform to the schema.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @modelcontextprotocol/sdk@1.32.2

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# A tool of ModelContextProtocol 2.4.0 (NuGet) can hand a picture to the client of mcp 1.28.1 (Python, conda-forge), but no PDF.
-# Guess: DataContent carries any file with its media type, so what holds for image/png holds for application/pdf.
-# Behaviour: a file that is neither picture nor sound becomes an embedded resource with the URI "". Python refuses the whole answer for it, with all other content.
-# Source: schema.ts of MCP 2025-11-25, ResourceContents: uri is required, "@format uri"; by RFC 3986, section 3, that begins with a scheme. A name given to the DataContent changes nothing.
+# A ModelContextProtocol 2.4.0 (NuGet) tool can return an image to the mcp 1.28.1 client (Python, conda-forge), but not
+#   a PDF.
+# Expected: DataContent carries a file of any media type, so application/pdf works like image/png.
+# Actual: A file other than an image or audio becomes an embedded resource with an empty URI, even if the DataContent
+#   has a name. The Python client rejects the whole result, including its other content.
+# Source: ResourceContents in schema.ts of MCP 2025-11-25 requires uri, with "@format uri". RFC 3986, section 3: a URI
+#   begins with a scheme.
 set -euo pipefail
 command -v micromamba > /dev/null || { echo 'Skipped: this needs micromamba.'; exit 0; }
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

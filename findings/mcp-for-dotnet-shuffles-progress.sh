@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# The client of ModelContextProtocol 2.4.0 (NuGet) hands on a tool's progress and log messages in another order than the server sent them.
-# Guess: over one pipe, what was said first is heard first, so a progress bar never runs backwards and a log reads as it was written.
-# Behaviour: each message is handled in a task of its own: 2 comes before 1, and some after the tool's answer. @modelcontextprotocol/sdk 1.32.2 (npm) keeps the order.
-# Source: MCP 2025-11-25, "Progress": the value MUST increase with each notification, and it does on the wire; the client's message loop awaits no handler.
+# The ModelContextProtocol 2.4.0 (NuGet) client delivers a tool's progress and log notifications out of order.
+# Expected: Notifications sent over one pipe are delivered in order, so progress never decreases and log messages stay
+#   in sequence.
+# Actual: Each message is handled in a separate task, so notification 2 can arrive before 1, and some arrive after the
+#   tool's result. @modelcontextprotocol/sdk 1.32.2 (npm) preserves the order.
+# Source: MCP 2025-11-25, "Progress": the value MUST increase with each notification, and it does on the wire. The
+#   client's message loop does not await handlers.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @modelcontextprotocol/sdk@1.32.2

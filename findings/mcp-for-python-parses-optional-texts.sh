@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# A tool of mcp 1.28.1 (Python, conda-forge) with an optional text refuses texts that are JSON, and loses the text "null".
-# Guess: `text: str | None = None` takes every text that `text: str` takes; agents save configuration files and answers of other tools.
-# Behaviour: each argument whose annotation is not exactly str is parsed as JSON first: an object is then "not a valid string", and null is no text at all.
-# Source: pre_parse_json in mcp/server/fastmcp/utilities/func_metadata.py, meant for clients that send lists as text; the tool's schema says string or null.
+# An mcp 1.28.1 (Python, conda-forge) tool with an optional string parameter rejects a string that contains a JSON
+#   object and converts "null" to None.
+# Expected: `text: str | None = None` accepts every string that `text: str` accepts. Agents pass configuration files and
+#   the output of other tools as strings.
+# Actual: Every argument whose annotation is not exactly str is first parsed as JSON. An object then fails as "not a
+#   valid string", and "null" becomes None.
+# Source: pre_parse_json in mcp/server/fastmcp/utilities/func_metadata.py, intended for clients that send lists as
+#   strings. The tool's schema declares string or null.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 micromamba create -y -q -p "$dir/python" -c conda-forge --override-channels python=3.12 mcp=1.28.1 > install.log || { cat install.log; exit 1; }

@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# @modelcontextprotocol/server-memory 2026.8.31 (npm), the reference memory for agents, finds nothing when an agent asks with two words.
-# Guess: "Alice Berlin" finds the person Alice who lives in Berlin; models ask for memories in several words, as they ask a search engine.
-# Behaviour: the whole query must stand somewhere as it is, in one name, type or observation. "lives in" is found, "lives Berlin" isn't.
-# Source: the tool's description says "match against entity names, types, and observation content"; searchNodes compares by includes().
+# @modelcontextprotocol/server-memory 2026.8.31 (npm), the reference memory server, finds nothing for a query of two
+#   separate keywords.
+# Expected: "Alice Berlin" finds the person Alice who lives in Berlin. Models query memory with several keywords, as
+#   they query a search engine.
+# Actual: The whole query must be a substring of a single name, type or observation. "lives in" matches; "lives Berlin"
+#   does not.
+# Source: searchNodes uses includes(). The tool's description reads "match against entity names, types, and observation
+#   content".
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @modelcontextprotocol/server-memory@2026.8.31 @modelcontextprotocol/sdk@1.32.2

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @modelcontextprotocol/sdk 1.32.2 (npm) does not find a resource by its template when the optional query is left out.
-# Guess: notes://list{?tag} stands for notes://list, too; the package's own UriTemplate.expand({}) gives just that.
-# Behaviour: "Resource notes://list not found". The same template in ModelContextProtocol 2.4.0 (NuGet) is found with and without its query.
-# Source: RFC 6570, 2.3 and 3.2.8: an undefined variable adds nothing, not even the "?"; partToRegExp in shared/uriTemplate.js wants each name.
+# @modelcontextprotocol/sdk 1.32.2 (npm) does not match a resource template when the optional query is omitted.
+# Expected: notes://list{?tag} also matches notes://list, which is the URI that the package's own UriTemplate.expand({})
+#   returns.
+# Actual: The server returns "Resource notes://list not found". ModelContextProtocol 2.4.0 (NuGet) matches the same
+#   template with and without the query.
+# Source: RFC 6570, sections 2.3 and 3.2.8: an undefined variable expands to nothing, not even "?". partToRegExp in
+#   shared/uriTemplate.js requires every variable.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @modelcontextprotocol/sdk@1.32.2

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# @anthropic-ai/mcpb 2.1.2 (npm) starts a bundle's MCP server with the password pa$word when the user has entered pa$$word.
-# Guess: ${user_config.password} in a bundle's manifest is replaced with what the user has entered, as it is.
-# Behaviour: "$$", "$&" and "$'" in it are taken for instructions of String.replace, in env and inside longer arguments. An argument that is only the variable stays whole.
-# Source: MANIFEST.md of MCPB, "Variable Substitution in User Configuration": "Replaced with the user-provided value"; replaceVariables in the package's dist/shared/config.js.
+# @anthropic-ai/mcpb 2.1.2 (npm) passes the password pa$word to a bundle's MCP server when the user entered pa$$word.
+# Expected: ${user_config.password} in the manifest is replaced with the user's literal input.
+# Actual: "$$", "$&" and "$'" are interpreted as String.replace patterns, both in env and inside longer arguments. An
+#   argument that consists only of the variable is not affected.
+# Source: replaceVariables in dist/shared/config.js. MCPB's MANIFEST.md, "Variable Substitution in User Configuration":
+#   "Replaced with the user-provided value".
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @anthropic-ai/mcpb@2.1.2

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# The Express middleware of mppx 0.17.4 (npm) takes the payment for a text or a file, and gives no receipt.
-# Guess: each paid answer has a Payment-Receipt header; the comment on payment() promises it and names no condition.
-# Behaviour: send() of an object has the header, send() of a text and download() have none. All three are paid, here by a method made for the purpose.
-# Source: payment() in dist/middlewares/express.js adds the receipt inside its own res.json, which other answers never pass.
+# The Express middleware in mppx 0.17.4 (npm) charges for text and file responses but sends no receipt.
+# Expected: Every paid response has a Payment-Receipt header, as the doc comment on payment() states without conditions.
+# Actual: send() with an object sets the header; send() with a string and download() do not. All three requests are
+#   charged, here through a test payment method.
+# Source: payment() in dist/middlewares/express.js adds the receipt in its res.json override, which other responses do
+#   not call.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts mppx@0.17.4 express@5.3.0 viem@2.58.13

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# When mppx 0.17.4 (npm) refuses a payment in a tool of @modelcontextprotocol/sdk 1.32.3 (npm), the buyer gets no payment error and no new challenge.
-# Guess: a challenge that is thrown as in the example on Transport.mcpSdk() arrives as a JSON-RPC error, the second time like the first.
-# Behaviour: the demand for payment (-32042) does. The refusal (-32043) arrives as the text of a failed tool, without its data.
-# Source: McpServer in server/mcp.js makes a result of every error but UrlElicitationRequired, whose code is -32042, too.
+# When mppx 0.17.4 (npm) rejects a payment in an @modelcontextprotocol/sdk 1.32.3 (npm) tool, the buyer receives neither
+#   a payment error nor a new challenge.
+# Expected: A challenge thrown as in the Transport.mcpSdk() example always reaches the client as a JSON-RPC error.
+# Actual: The initial payment request (-32042) arrives as a JSON-RPC error. The rejection (-32043) arrives as the text
+#   of a failed tool call, without its data.
+# Source: McpServer in server/mcp.js converts every error to a tool result except UrlElicitationRequired, whose code is
+#   also -32042.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts mppx@0.17.4 @modelcontextprotocol/sdk@1.32.3 viem@2.58.13 zod@4.6.7

@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# mppx 0.17.4 (npm) makes the nonce of an evm charge out of JSON, not of the two texts that the draft packs.
-# Guess: whoever implements draft-evm-charge-01, with nonce = keccak256(abi.encodePacked(id, realm)), can pay servers that run mppx, and be paid by its clients.
-# Behaviour: mppx hashes JSON.stringify([id, realm]); its servers refuse the draft's nonce, and a server by the draft refuses theirs.
-# Source: "Payment" HTTP authentication, method evm, intent charge (paymentauth.org, draft-evm-charge-01); dist/evm/Types.js, challengeHash.
+# mppx 0.17.4 (npm) derives the nonce of an evm charge from JSON instead of the two packed strings that the draft
+#   specifies.
+# Expected: An implementation of draft-evm-charge-01, with nonce = keccak256(abi.encodePacked(id, realm)), interoperates
+#   with mppx servers and clients.
+# Actual: mppx hashes JSON.stringify([id, realm]). Its servers reject the draft's nonce, and a server that follows the
+#   draft rejects the mppx nonce.
+# Source: "Payment" HTTP authentication, method evm, intent charge (paymentauth.org, draft-evm-charge-01); challengeHash
+#   in dist/evm/Types.js.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts mppx@0.17.4 viem@2.58.13

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# @multiformats/multiaddr-to-uri 12.0.0 (npm): the same TCP address is http://… alone and tcp://… with a peer id behind it.
-# Guess: /p2p/… says who answers there, so it does not change how the address is reached.
-# Behaviour: an address that ends with /tcp/PORT is taken for HTTP; with a peer id at its end it isn't.
-# Source: multiaddrToUri looks at the last component only (interpreters `tcp` and `p2p` in dist/src/index.js).
+# @multiformats/multiaddr-to-uri 12.0.0 (npm) converts a TCP address to http://…, but to tcp://… if a peer id follows
+#   it.
+# Expected: The /p2p/… component identifies the peer and does not affect the transport.
+# Actual: An address that ends in /tcp/PORT is assumed to be HTTP. The same address with a trailing peer id is not.
+# Source: multiaddrToUri considers only the last component (interpreters `tcp` and `p2p` in dist/src/index.js).
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @multiformats/multiaddr@13.0.3 @multiformats/multiaddr-to-uri@12.0.0

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Nethereum.JsonRpc.RpcClient 6.1.0 (NuGet) tells why a call was reverted only if the node answers with HTTP 200.
-# Guess: a JSON-RPC error is in the body, and the exception has its message, whatever the status is; some nodes and gateways answer errors with 400.
-# Behaviour: with 200 the exception says "execution reverted: too late"; with 400 and the same body it says that something went wrong.
-# Source: JSON-RPC 2.0 knows no HTTP status; RpcClient.SendAsync calls EnsureSuccessStatusCode before it reads the body.
+# Nethereum.JsonRpc.RpcClient 6.1.0 (NuGet) reports a call's revert reason only if the node responds with HTTP 200.
+# Expected: The exception contains the JSON-RPC error message from the body, regardless of the HTTP status. Some nodes
+#   and gateways return errors with status 400.
+# Actual: With status 200, the exception contains "execution reverted: too late". With status 400 and the same body, it
+#   contains only a generic message.
+# Source: RpcClient.SendAsync calls EnsureSuccessStatusCode before it reads the body. JSON-RPC 2.0 does not define HTTP
+#   status codes.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Nethereum.Signer 6.1.0 (NuGet) cannot sign with one key in 256 in its quick mode.
-# Guess: EthECKey.SignRecoverable = true, the setting for fast signatures, works with every key that the slow mode signs with.
-# Behaviour: a private key whose first byte is zero throws ArgumentException; wallets are made at random, so this is found in production.
-# Source: EthECKey hands the key on without its leading zero bytes, and NBitcoin.Secp256k1 wants 32.
+# The fast signing mode of Nethereum.Signer 6.1.0 (NuGet) fails for one in 256 private keys.
+# Expected: EthECKey.SignRecoverable = true, which enables fast signing, works with every key that the slow mode
+#   accepts.
+# Actual: Signing throws ArgumentException if the key's first byte is zero. Keys are random, so the failure is likely to
+#   appear first in production.
+# Source: EthECKey strips leading zero bytes from the key, but NBitcoin.Secp256k1 requires 32 bytes.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Nethereum.ABI 6.1.0 (NuGet) reads the answer of an address without a contract as the number 0.
-# Guess: decoding a uint256 out of no bytes fails, as it does with viem (AbiDecodingZeroDataError): the call went to the wrong address or chain.
-# Behaviour: it gives 0, so balanceOf at a mistyped token address is a balance of nothing.
-# Source: eth_call answers "0x" for an address without code; FunctionCallDecoder.DecodeSimpleTypeOutput.
+# Nethereum.ABI 6.1.0 (NuGet) decodes the empty response from an address without a contract as the number 0.
+# Expected: Decoding a uint256 from zero bytes fails, as in viem (AbiDecodingZeroDataError), because the call went to
+#   the wrong address or chain.
+# Actual: The decoder returns 0, so balanceOf on a mistyped token address reports a zero balance.
+# Source: FunctionCallDecoder.DecodeSimpleTypeOutput. eth_call returns "0x" for an address without code.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

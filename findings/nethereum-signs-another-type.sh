@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# Nethereum.Signer.EIP712 6.1.0 (NuGet) signs another EIP-712 digest than viem when struct types begin with letters of both cases.
-# Guess: every implementation of EIP-712 gives one digest for one document; a signature of one is accepted by the other, and by the contract.
-# Behaviour: the referenced types are sorted as words of a language (asset, Order), not by character (Order, asset), so the type's hash differs.
-# Source: Eip712TypedDataEncoder.EncodeTypes; EIP-712, "Definition of encodeType": the referenced struct types are sorted by name. viem, ethers and MetaMask sort by character.
+# Nethereum.Signer.EIP712 6.1.0 (NuGet) computes a different EIP-712 digest from viem when struct type names mix
+#   upper-case and lower-case initials.
+# Expected: All EIP-712 implementations compute the same digest for a document, so other libraries and contracts accept
+#   the signature.
+# Actual: Nethereum sorts referenced types linguistically (asset, Order) instead of ordinally (Order, asset), which
+#   changes the type hash. viem, ethers and MetaMask sort ordinally.
+# Source: Eip712TypedDataEncoder.EncodeTypes. EIP-712, "Definition of encodeType": referenced struct types are sorted by
+#   name.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts viem@2.58.13

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Nethereum.Signer.EIP712 6.1.0 (NuGet) cannot sign a text that looks like a time.
-# Guess: a member of type "string" is signed as it is written, so "2026-01-02T03:04:05Z" is a text like any other.
-# Behaviour: the JSON reader makes a DateTime of it, and encoding throws InvalidCastException. An expiry or a log line in a document is enough.
-# Source: Eip712TypedDataSigner.EncodeTypedData(string) reads with Newtonsoft.Json and its default DateParseHandling.
+# Nethereum.Signer.EIP712 6.1.0 (NuGet) cannot sign a string that looks like a timestamp.
+# Expected: A member of type "string" is signed verbatim, including "2026-01-02T03:04:05Z".
+# Actual: The JSON reader converts the string to a DateTime, and encoding throws InvalidCastException. An expiry time or
+#   a log line in the document can trigger this.
+# Source: Eip712TypedDataSigner.EncodeTypedData(string) uses Newtonsoft.Json with the default DateParseHandling.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# NJsonSchema 11.6.2 (NuGet) says that a time isn't in an enum which consists of that time.
-# Guess: a text equals the same text in "enum", whatever it looks like.
-# Behaviour: the list is read with Json.NET's conversion of dates, the JSON to check without. So a DateTime is compared with a text. A date without a time is no such case, and the same JSON as JToken passes.
-# Source: JSON Schema 2020-12, "Validation", 6.1.2: an instance is valid if it is "equal to one of the elements".
+# NJsonSchema 11.6.2 (NuGet) rejects a timestamp string that is listed in the schema's enum.
+# Expected: A string matches an identical string in "enum", regardless of its format.
+# Actual: The enum is parsed with Json.NET's date conversion and the instance without it, so a DateTime is compared with
+#   a string. A date without a time is not affected, and the same JSON passes as a JToken.
+# Source: JSON Schema 2020-12 (Validation), section 6.1.2: an instance is valid if it is "equal to one of the elements".
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > validate.cs <<'CS'

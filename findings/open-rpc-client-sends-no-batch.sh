@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# @open-rpc/client-js 2.1.0 (npm) sends one HTTP request per call, whatever stands between startBatch() and stopBatch().
-# Guess: the calls between the two go out as one JSON-RPC batch, as the example in the documentation of both methods has it.
-# Behaviour: request() first waits for the connection, even when there has long been one. When it goes on, stopBatch() has found nothing to send, and has ended the batch.
-# Source: request() and stopBatch() in dist/index.js, startBatch() in dist/Client.d.ts. Only who waits a moment before stopBatch() gets a batch.
+# @open-rpc/client-js 2.1.0 (npm) sends a separate HTTP request for each call between startBatch() and stopBatch().
+# Expected: The calls are sent as one JSON-RPC batch, as in the documented example for both methods.
+# Actual: request() first awaits the connection, even if it is already open. By the time it resumes, stopBatch() has
+#   already closed the empty batch. Batching works only if the caller yields before stopBatch().
+# Source: request() and stopBatch() in dist/index.js; startBatch() in dist/Client.d.ts.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @open-rpc/client-js@2.1.0

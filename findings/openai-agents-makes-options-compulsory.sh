@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# openai-agents 0.10.5 (Python, conda-forge) makes the optional arguments of MCP tools compulsory when it converts their schemas to strict ones.
-# Guess: an argument that may be left out may be null in the strict schema; @openai/agents 0.20.0 (npm) writes it so, and drops the nulls before the call.
-# Behaviour: the model must give every argument a value, so it invents a page's cursor or a filter that nobody asked for.
-# Source: convert_schemas_to_strict calls ensure_strict_json_schema, which puts all properties under "required"; OpenAI's "Structured Outputs" emulates optional ones by null.
+# openai-agents 0.10.5 (Python, conda-forge) makes optional MCP tool arguments required when it converts schemas to
+#   strict mode.
+# Expected: An optional argument becomes nullable in the strict schema. @openai/agents 0.20.0 (npm) does this and
+#   removes the nulls before the call.
+# Actual: The model must supply a value for every argument, so it has to invent values such as a pagination cursor or a
+#   filter.
+# Source: convert_schemas_to_strict calls ensure_strict_json_schema, which lists all properties under "required".
+#   OpenAI's "Structured Outputs" guide emulates optional properties with null.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @openai/agents@0.20.0 zod@4.6.7

@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# @arizeai/openinference-instrumentation-openai 4.4.6 (npm) records "Do Sell not now.sell." when a model streams the two answers "Do not sell." and "Sell now."
-# Guess: of a request with n: 2 the trace holds both answers, or the first; evaluations read what the model said from there.
-# Behaviour: the pieces of all choices become one message, in the order of their arrival. openai 6.49.0 (npm) keeps them apart in the same call.
-# Source: consumeChatCompletionStreamChunks in instrumentation.js collects one text, whatever a choice's index says.
+# @arizeai/openinference-instrumentation-openai 4.4.6 (npm) records "Do Sell not now.sell." when a model streams the two
+#   choices "Do not sell." and "Sell now."
+# Expected: The trace of a request with n: 2 contains both choices, or the first. Evaluations read the model's output
+#   from the trace.
+# Actual: The chunks of all choices are concatenated into one message in arrival order. openai 6.49.0 (npm) separates
+#   them correctly in the same call.
+# Source: consumeChatCompletionStreamChunks in instrumentation.js accumulates a single string and ignores the choice
+#   index.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts openai@6.49.0 @opentelemetry/{api@1.9.1,sdk-trace-base@2.12.2} @arizeai/openinference-instrumentation-openai@4.4.6

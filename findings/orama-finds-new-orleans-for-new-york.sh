@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @orama/orama 3.1.18 (npm) finds hotels in New Orleans and York with the filter { city: 'New York' }.
-# Guess: a filter narrows the search to the documents that have this value, as the documentation's { category: 'electronics' } does.
-# Behaviour: the filter's text is cut into words, and any one of them is enough. So a search for the maker "Acme Ltd" finds "Other Ltd", too. With the type 'enum' instead of 'string', all is well.
-# Source: Orama's documentation, "Filters": a filter on a string is "exact matching on tokens"; that one token of several is enough, only searchByWhereClause in dist/esm/components/index.js tells.
+# @orama/orama 3.1.18 (npm) returns hotels in New Orleans and York for the filter { city: 'New York' }.
+# Expected: A filter restricts results to documents with that value, as in the documented example { category:
+#   'electronics' }.
+# Actual: The filter value is tokenized, and one matching token is sufficient. A filter for "Acme Ltd" therefore also
+#   matches "Other Ltd". Declaring the field as 'enum' instead of 'string' avoids the problem.
+# Source: Orama's documentation ("Filters") describes string filters as "exact matching on tokens". Only
+#   searchByWhereClause in dist/esm/components/index.js shows that one token is sufficient.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @orama/orama@3.1.18

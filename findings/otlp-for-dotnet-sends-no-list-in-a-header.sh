@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# OpenTelemetry.Exporter.OpenTelemetryProtocol 1.20.1 (NuGet) can't take a header that lists two things from OTEL_EXPORTER_OTLP_HEADERS, though the comma is escaped.
-# Guess: one variable serves all programs of a machine; @opentelemetry/exporter-trace-otlp-proto 0.223.3 (npm) sends the list.
-# Behaviour: building the provider raises an error. If the list is one of pairs, its second pair becomes a header of its own.
-# Source: OpenTelemetry's specification (protocol/exporter.md) asks for the format of W3C Baggage. OtlpExporterOptionsExtensions.GetHeaders unescapes the whole variable and splits it afterwards.
+# OpenTelemetry.Exporter.OpenTelemetryProtocol 1.20.1 (NuGet) cannot read a header value that contains a comma from
+#   OTEL_EXPORTER_OTLP_HEADERS, even if the comma is escaped.
+# Expected: The same variable works for every SDK on a machine. @opentelemetry/exporter-trace-otlp-proto 0.223.3 (npm)
+#   sends the value intact.
+# Actual: Building the provider throws. If the value is a list of key=value pairs, the second pair becomes a separate
+#   header instead.
+# Source: The OpenTelemetry specification (protocol/exporter.md) requires the W3C Baggage format.
+#   OtlpExporterOptionsExtensions.GetHeaders unescapes the whole variable before splitting it.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @opentelemetry/{api@1.9.1,sdk-trace-base@2.12.2,exporter-trace-otlp-proto@0.223.3}

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# parse-sse 0.1.0 (npm) makes two events of one when the network cuts between a line's CR and LF.
-# Guess: where a stream is cut into packets does not matter.
-# Behaviour: a CR at the end of a packet ends the line, and the LF at the start of the next one counts as an empty line, which ends the event.
-# Source: ServerSentEventTransformStream in index.js splits each packet by itself; the WHATWG HTML standard takes CRLF for one line end.
+# parse-sse 0.1.0 (npm) splits one event into two when a chunk boundary falls between CR and LF.
+# Expected: Chunk boundaries do not affect parsing.
+# Actual: A CR at the end of a chunk ends the line. The LF at the start of the next chunk counts as an empty line, which
+#   ends the event.
+# Source: ServerSentEventTransformStream in index.js splits each chunk independently. The WHATWG HTML Standard treats
+#   CRLF as a single line ending.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts parse-sse@0.1.0

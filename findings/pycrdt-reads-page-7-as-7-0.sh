@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# pycrdt 0.12.50 (Python, conda-forge) gives back 7.0 for the 7 that was put into a shared map, on the same machine and on every other.
-# Guess: whole numbers stay whole, as they do in JSON and for yjs 13.6.33 (npm), which reads the same document.
-# Behaviour: those below 2^53 come as floats. "order-7" is looked up as "order-7.0", and no list takes it for an index. Larger ones come as int.
-# Source: yrs, the library below, has one kind for JavaScript's numbers (Any::Number, a double) and one for BigInt; the documentation of pycrdt's Map doesn't mention it.
+# pycrdt 0.12.50 (Python, conda-forge) returns 7.0 for the integer 7 stored in a shared map, both locally and on other
+#   replicas.
+# Expected: Integers remain integers, as in JSON and in yjs 13.6.33 (npm), which reads the same document.
+# Actual: Integers below 2^53 are returned as floats, so the key "order-7" becomes "order-7.0" and the value cannot
+#   index a list. Larger integers are returned as int.
+# Source: The underlying yrs library has one type for JavaScript numbers (Any::Number, a double) and one for BigInt. The
+#   documentation of pycrdt's Map does not mention this.
 set -euo pipefail
 command -v micromamba > /dev/null || { echo 'Skipped: this needs micromamba.'; exit 0; }
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

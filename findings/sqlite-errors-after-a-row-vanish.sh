@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Microsoft.Data.Sqlite 10.0.0 (NuGet) says nothing of an error that comes after the first statement with rows.
-# Guess: ExecuteNonQuery throws when any statement of its text fails, as it does for "INSERT …; INSERT …".
-# Behaviour: behind a SELECT, a RETURNING, or a PRAGMA that answers (busy_timeout, journal_mode), a failed write is lost without a word, and so is all that follows it.
-# Source: ExecuteNonQuery disposes of the reader at the first row; SqliteDataReader.Dispose runs the other statements and drops what they throw.
+# Microsoft.Data.Sqlite 10.0.0 (NuGet) suppresses errors in statements that follow the first statement that returns
+#   rows.
+# Expected: ExecuteNonQuery throws if any statement in the command fails, as it does for "INSERT …; INSERT …".
+# Actual: After a SELECT, a RETURNING clause or a PRAGMA that returns a row (busy_timeout, journal_mode), a failed write
+#   raises no error and the remaining statements are skipped.
+# Source: ExecuteNonQuery disposes the reader at the first row. SqliteDataReader.Dispose runs the remaining statements
+#   and swallows their exceptions.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 cat > try.cs <<'CS'

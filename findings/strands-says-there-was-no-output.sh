@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# @strands-agents/sdk 1.19.0 (npm) tells the model that an MCP tool had no output when it answered with structured content alone.
-# Guess: the model reads what the tool answered, whichever of the two places the server put it in.
-# Behaviour: "Tool execution completed successfully with no output." The structured content is dropped, and the call counts as a success.
-# Source: MCP 2025-11-25, "Structured Content": a server SHOULD add the same as text for old clients, so it may leave that out; the conversion in McpTool reads `content` only.
+# @strands-agents/sdk 1.19.0 (npm) reports "no output" to the model when an MCP tool returns only structured content.
+# Expected: The model receives the tool's result from either `content` or `structuredContent`.
+# Actual: The model receives "Tool execution completed successfully with no output." The structured content is dropped
+#   and the call counts as successful.
+# Source: The conversion in McpTool reads only `content`. MCP 2025-11-25, "Structured Content": a server SHOULD also
+#   return the result as text for older clients, but is not required to.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts --legacy-peer-deps @strands-agents/sdk@1.19.0 @modelcontextprotocol/sdk@1.32.2 @opentelemetry/api@1.10.0 zod@4.6.7

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# structured-headers 2.1.0 (npm) writes 0.9999 as "1.", which no parser of structured fields reads, not even its own.
-# Guess: a decimal is rounded to three digits and stays a decimal: 1.0.
-# Behaviour: all zeros at the end are cut off, with the last digit behind the point. So it goes for a quality of 0.9999 or a price of 2.0001.
-# Source: RFC 9651, 4.1.5, step 8: a fraction of zero is written as "0"; serializeDecimal in the package's src/serializer.ts.
+# structured-headers 2.1.0 (npm) serializes 0.9999 as "1.", which is not a valid structured field and which its own
+#   parser rejects.
+# Expected: A decimal is rounded to three fractional digits and remains a decimal: 1.0.
+# Actual: All trailing zeros are removed, including the only digit after the decimal point. This affects values such as
+#   a quality of 0.9999 or a price of 2.0001.
+# Source: serializeDecimal in src/serializer.ts. RFC 9651, section 4.1.5, step 8: a zero fraction is written as "0".
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts structured-headers@2.1.0

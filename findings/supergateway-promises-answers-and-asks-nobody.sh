@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# supergateway 4.0.0 (npm), from stdio to Streamable HTTP, tells an MCP server that its client takes questions, and refuses them itself.
-# Guess: a bridge between transports carries both directions, or doesn't announce what it can't carry.
-# Behaviour: the server sees the capability elicitation, asks, and gets "Method not found". The tool's progress is lost, too, without an error.
-# Source: dist/gateways/streamableHttpToStdio.js copies the capabilities into a Client of its own, and gives that no handlers. The README mentions neither elicitation nor progress.
+# supergateway 4.0.0 (npm), bridging a stdio client to a Streamable HTTP server, advertises the client's elicitation
+#   capability but rejects elicitation requests.
+# Expected: A transport bridge forwards messages in both directions, or does not advertise capabilities that it cannot
+#   forward.
+# Actual: The server sees the elicitation capability, sends a request and receives "Method not found". Progress
+#   notifications are also dropped, without an error.
+# Source: dist/gateways/streamableHttpToStdio.js copies the capabilities to its own Client but registers no handlers.
+#   The README mentions neither elicitation nor progress.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts supergateway@4.0.0 @modelcontextprotocol/sdk@1.32.3 zod@4.6.7

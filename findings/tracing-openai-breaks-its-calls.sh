@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Calls of openai 6.49.0 (npm) fail once they are traced: parse() under @opentelemetry/instrumentation-openai 0.21.0, stream() under @traceloop/instrumentation-openai 0.27.0.
-# Guess: an instrumentation watches, and the program gets the same answers with it as without.
-# Behaviour: the model is asked and answers, and the caller gets an error. Each of the two leaves alone the call that the other breaks.
-# Source: the first awaits create() itself, and parse() reads the body again (_thenUnwrap in openai's api-promise.js). The second returns a bare generator (_streamingWrapPromise) in place of the SDK's Stream.
+# Tracing breaks calls in openai 6.49.0 (npm): parse() fails with @opentelemetry/instrumentation-openai 0.21.0, and
+#   stream() fails with @traceloop/instrumentation-openai 0.27.0.
+# Expected: Instrumentation does not change the results that the application receives.
+# Actual: The request succeeds, but the caller receives an error. Each instrumentation breaks only one of the two calls.
+# Source: The OpenTelemetry package awaits create() itself, and parse() then reads the body a second time (_thenUnwrap
+#   in openai's api-promise.js). The Traceloop package returns a plain generator (_streamingWrapPromise) instead of the
+#   SDK's Stream.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts openai@6.49.0 @opentelemetry/{api@1.9.1,instrumentation@0.223.3,instrumentation-openai@0.21.0} @traceloop/instrumentation-openai@0.27.0

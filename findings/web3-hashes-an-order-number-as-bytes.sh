@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# web3-eth-abi 4.4.1 (npm) makes another EIP-712 digest than viem 2.58.13 and ethers 6.17.0 when a string holds an address or a number such as 0x1234.
-# Guess: a member's declared type says how it is hashed, whatever its value looks like.
-# Behaviour: the three agree until the text is 0x and hex digits; then web3 alone differs from viem, without an error.
-# Source: EIP-712, "Definition of encodeData", hashes a string's contents. encodeValue in eip_712.js gives it to keccak256 of web3-utils, which decodes what looks like hex.
+# web3-eth-abi 4.4.1 (npm) computes a different EIP-712 digest from viem 2.58.13 and ethers 6.17.0 when a string is an
+#   address or a hex number such as 0x1234.
+# Expected: A member is hashed according to its declared type, regardless of its value.
+# Actual: The three libraries agree unless the string is 0x followed by hex digits. In that case only web3 differs from
+#   viem, and no error is raised.
+# Source: EIP-712, "Definition of encodeData", hashes the contents of a string. encodeValue in eip_712.js passes the
+#   string to keccak256 in web3-utils, which decodes anything that looks like hex.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts web3-eth-abi@4.4.1 viem@2.58.13 ethers@6.17.0

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# @x402/express 2.27.0 (npm) takes the buyer's money for a failure that the route reports with writeHead(503), and not for one with status(503).
-# Guess: the middleware settles no answer of 400 or above, whichever of the two usual ways has set the status.
-# Behaviour: the buyer gets 503 both times; after writeHead() the facilitator, here a stand-in, is told to settle the full price.
-# Source: paymentMiddlewareFromHTTPServer in dist/esm/index.mjs holds writeHead() back until it has settled, and decides by res.statusCode, which is still 200.
+# @x402/express 2.27.0 (npm) charges the buyer when a route fails with writeHead(503), but not when it fails with
+#   status(503).
+# Expected: The middleware never settles a payment for a response with status 400 or above, however the status was set.
+# Actual: The buyer receives 503 in both cases. After writeHead(), the middleware asks the facilitator (a stub here) to
+#   settle the full price.
+# Source: paymentMiddlewareFromHTTPServer in dist/esm/index.mjs defers writeHead() until after settlement and checks
+#   res.statusCode, which is still 200.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts @x402/{core,evm,express}@2.27.0 @x402/fetch@2.29.0 express@5.3.0 viem@2.58.13

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# x402 1.2.0 (npm) asks for 8199999.999999999 units when a route costs "$8.20".
-# Guess: a price in cents becomes a whole number of the token's smallest units, as the field `maxAmountRequired` must be.
-# Behaviour: the price is a double that is multiplied by 10^6 and written as text. Most prices survive; some, like $8.20, do not.
-# Source: processPriceToAtomicAmount in x402/shared; the x402 v1 specification says that maxAmountRequired is a uint256 as text.
+# x402 1.2.0 (npm) requests 8199999.999999999 atomic units for a route priced at "$8.20".
+# Expected: A price in cents is converted to an integer number of atomic units, as `maxAmountRequired` requires.
+# Actual: The price is multiplied by 10^6 as a double and converted to a string. Most prices convert exactly; some, such
+#   as $8.20, do not.
+# Source: processPriceToAtomicAmount in x402/shared. The x402 v1 specification defines maxAmountRequired as a uint256
+#   encoded as a string.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts x402@1.2.0

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# yjs 13.6.33 (npm) tells everybody else that 10 ether, as a BigInt of wei, are minus 8.4 ether; so does bson 7.4.0 (npm), through which MongoDB's driver stores it.
-# Guess: a BigInt in a shared map arrives as it was written, or is refused when it doesn't fit.
-# Behaviour: only its lowest 64 bits are sent, with a sign. A shared document goes on showing the right amount where it was written, so the two never agree again.
-# Source: writeAny in encoding.js of lib0, the encoder of Yjs, whose table says that a BigInt is written with writeBigInt64; it looks at no limit. BSON's int64 has a sign, too, and serializeBigInt in bson cuts without a look.
+# yjs 13.6.33 (npm) replicates 10 ether, stored as a BigInt in wei, as -8.4 ether. bson 7.4.0 (npm), used by the MongoDB
+#   driver, overflows in the same way.
+# Expected: A BigInt in a shared map is replicated unchanged, or is rejected if it is out of range.
+# Actual: Only the low 64 bits are sent, as a signed integer. The writer's document retains the correct amount, so the
+#   replicas never converge.
+# Source: writeAny in encoding.js of lib0, the encoder used by Yjs, writes a BigInt with writeBigInt64 and no range
+#   check. BSON's int64 is also signed, and serializeBigInt in bson truncates without a check.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 npm install --silent --no-audit --no-fund --ignore-scripts yjs@13.6.33 bson@7.4.0
