@@ -5,10 +5,10 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client;
 
-/// <summary>How the contract looks as JSON: camelCase names, amounts as exact decimals, times as ISO 8601 UTC with milliseconds.</summary>
+/// <summary>The JSON conventions of the local API: camelCase names, amounts as exact decimals, and timestamps in ISO 8601 UTC with milliseconds.</summary>
 public static class ApiJson
 {
-    /// <summary>For requests and results alike.</summary>
+    /// <summary>The serializer options for requests and results.</summary>
     public static JsonSerializerOptions Options { get; } =
         new(JsonSerializerDefaults.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, Converters = { new UtcTime() } };
 
@@ -18,7 +18,7 @@ public static class ApiJson
 
         public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options)
         {
-            // The round-trip format, cut after its milliseconds: a custom format is interpreted anew for each value.
+            // Use the round-trip format and truncate it after the milliseconds, because a custom format string is parsed again for every value.
             const int UpToMilliseconds = 23;
             Span<byte> text = stackalloc byte[32];
             value.UtcDateTime.TryFormat(text, out _, "O", CultureInfo.InvariantCulture);

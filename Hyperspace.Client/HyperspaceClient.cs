@@ -9,36 +9,39 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Client;
 
-/// <summary>How a <see cref="HyperspaceClient"/> finds its peer.</summary>
+/// <summary>Options that control how a <see cref="HyperspaceClient"/> finds and calls its peer.</summary>
 public sealed record HyperspaceClientOptions
 {
-    /// <summary>The peer's data directory; unless given, HYPERSPACE_DATA or .hyperspace at home.</summary>
+    /// <summary>The peer's data directory. Defaults to the HYPERSPACE_DATA environment variable, or to .hyperspace in the home directory.</summary>
     public string? DataDirectory { get; init; }
 
-    /// <summary>Start a peer when none runs.</summary>
+    /// <summary>Whether to start a peer if none is running.</summary>
     public bool Autostart { get; init; }
 
-    /// <summary>The program that is started then.</summary>
+    /// <summary>The executable that <see cref="Autostart"/> runs to start a peer.</summary>
     public string Command { get; init; } = "hyperspace";
 
     /// <summary>
-    /// The folder whose files the peer's own tools may read in calls that name none; null: those that are open at the peer. Unless given it is
+    /// The folder that the peer's local tools may read when a call does not specify a folder, or null to use the peer's open folders. Defaults to the result of
     /// <see cref="WorkingFolder"/>.
     /// </summary>
     public string? Folder { get; init; } = WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
 
-    /// <summary>How long a call may take; the longest tool call takes 10 minutes.</summary>
+    /// <summary>The timeout for an API call. The default is 11 minutes, because a tool call can take up to 10 minutes.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(11);
 
-    /// <summary>The folder that a program works in, as one for tools: null when it is the home directory or above, and holds all that a user has.</summary>
+    /// <summary>
+    /// Returns the working directory as the folder that tools may read. Returns null for the home directory and its ancestors, because they contain all of the
+    /// user's files.
+    /// </summary>
     /// <param name="current">The working directory.</param>
     /// <param name="home">The home directory.</param>
     public static string? WorkingFolder(string current, string home) => Path.GetRelativePath(current, home).Split('/', '\\') is ["..", ..] ? current : null;
 }
 
 /// <summary>
-/// A client of the peer that runs on this machine. It finds the peer again after a restart, and repeats a call that broke off when that can't be run
-/// or paid twice. Safe for concurrent use.
+/// A client for the peer that runs on this machine. The client reconnects after the peer restarts, and retries an interrupted call only if the call cannot be
+/// executed or paid twice. This type is thread-safe.
 /// </summary>
 public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
 {
@@ -50,7 +53,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
     private readonly string _dataDirectory;
     private readonly HttpClient _http;
 
-    /// <summary>Makes a client; the peer is looked for with the first call.</summary>
+    /// <summary>Creates a client. The peer is not located until the first call.</summary>
     public HyperspaceClient(HyperspaceClientOptions? options = null)
     {
         _options = options ?? new HyperspaceClientOptions();
@@ -89,13 +92,13 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
             }
             catch (HttpRequestException e) when (attempt < Attempts && (isRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
             {
-                // The peer was restarted, or is starting: where it is now is looked up again.
+                // The peer has restarted or is still starting. The next attempt reads its address again.
                 await Task.Delay(Pause * attempt, cancellationToken).ConfigureAwait(false);
             }
             catch (HttpRequestException e)
             {
                 throw new HyperspaceException(
-                    $"The peer at {peer.Url} does not answer {method} ({e.Message}); 'hyperspace status' tells whether it runs.",
+                    $"The {method} request to the peer at {peer.Url} failed ({e.Message}). Run 'hyperspace status' to check that the peer is running.",
                     null,
                     e
                 );
@@ -106,7 +109,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
-    /// <summary>The member that names the call, so that it is carried out once however often it arrives; null when the request has none.</summary>
+    /// <summary>Returns the JSON name of the request's idempotency key parameter, or null if the request has no such parameter.</summary>
     private static string? KeyOf(Type request) =>
         request.GetConstructors().SelectMany(c => c.GetParameters()).FirstOrDefault(p => p.IsDefined(typeof(IdempotencyKeyAttribute)))?.Name is { } name
             ? JsonNamingPolicy.CamelCase.ConvertName(name)
@@ -124,7 +127,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
             ["params"] = parameters.DeepClone(),
         };
 
-        // Not JsonContent: without a length the request is chunked, and its end is a packet of its own.
+        // JsonContent sets no content length, so the request would be chunked and the final chunk would need an extra packet.
         message.Content = new StringContent(call.ToJsonString(), new MediaTypeHeaderValue("application/json"));
         using var response = await _http.SendAsync(message, cancellationToken).ConfigureAwait(false);
         response.EnsureSuccessStatusCode();
@@ -144,7 +147,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
         }
 
         return PeerLocation.Read(_dataDirectory)
-            ?? throw new HyperspaceException($"No peer runs on {_dataDirectory}; start one with 'hyperspace start --detach', or give Autostart.");
+            ?? throw new HyperspaceException($"No peer is running in {_dataDirectory}. Start a peer with 'hyperspace start --detach', or set the Autostart option.");
     }
 
     private async Task StartAsync(CancellationToken cancellationToken)
@@ -161,7 +164,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
         }
         catch (System.ComponentModel.Win32Exception e)
         {
-            throw new HyperspaceException($"'{_options.Command}' can't be started ({e.Message}); install it, or give its path as Command.", null, e);
+            throw new HyperspaceException($"Failed to start '{_options.Command}' ({e.Message}). Install the program, or set the Command option to its path.", null, e);
         }
 
         using (process)

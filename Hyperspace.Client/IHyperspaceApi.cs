@@ -2,23 +2,23 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Client;
 
-/// <summary>The local API of a peer: each request is a record, and its type says what comes back.</summary>
+/// <summary>The local API of a peer. Each method has a request record, whose type determines the result type.</summary>
 public interface IHyperspaceApi
 {
-    /// <summary>Calls a method.</summary>
-    /// <typeparam name="TResult">What it gives.</typeparam>
-    /// <param name="request">What it takes.</param>
-    /// <param name="cancellationToken">Ends the wait; what the peer has begun goes on.</param>
-    /// <exception cref="HyperspaceException">The peer refuses the call, or can't be reached.</exception>
+    /// <summary>Calls an API method and returns its result.</summary>
+    /// <typeparam name="TResult">The result type of the method.</typeparam>
+    /// <param name="request">The request, which identifies the method and holds its parameters.</param>
+    /// <param name="cancellationToken">Cancels waiting for the result. Work that the peer has already started continues.</param>
+    /// <exception cref="HyperspaceException">The peer rejected the call or is unreachable.</exception>
     Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default);
 }
 
-/// <summary>A call that a peer refused, or that did not reach it.</summary>
-/// <param name="message">A sentence that says what to do.</param>
-/// <param name="code">One of docs/api.md's error codes, which keep their meaning; null when there is none.</param>
-/// <param name="innerException">What failed.</param>
+/// <summary>The exception that is thrown when a peer rejects a call or is unreachable.</summary>
+/// <param name="message">A message that describes the error and how to resolve it.</param>
+/// <param name="code">A stable error code from docs/api.md, or null if the error has no code.</param>
+/// <param name="innerException">The exception that caused the failure.</param>
 public sealed class HyperspaceException(string message, string? code = null, Exception? innerException = null) : Exception(message, innerException)
 {
-    /// <summary>One of docs/api.md's error codes, as BUDGET_EXCEEDED; null when there is none.</summary>
+    /// <summary>A stable error code from docs/api.md, such as BUDGET_EXCEEDED, or null if the error has no code.</summary>
     public string? Code { get; } = code;
 }

@@ -1,26 +1,28 @@
 namespace Hyperspace.Client;
 
-/// <summary>Where a running peer's local API is, and what it wants to see of a caller.</summary>
-/// <param name="Url">Its address, with a slash at its end.</param>
+/// <summary>The address and credentials of a running peer's local API.</summary>
+/// <param name="Url">The base URL of the API, with a trailing slash.</param>
 /// <param name="Token">The bearer token.</param>
 public sealed record PeerLocation(Uri Url, string Token)
 {
-    /// <summary>The file in a data directory that a running peer writes its API's address to.</summary>
+    /// <summary>The name of the file in the data directory to which a running peer writes its API URL.</summary>
     public const string UrlFileName = "api-url";
 
-    /// <summary>The file in a data directory that has the API's bearer token.</summary>
+    /// <summary>The name of the file in the data directory that contains the API's bearer token.</summary>
     public const string TokenFileName = "api-token";
 
-    /// <summary>The data directory of whoever names none: HYPERSPACE_DATA, or .hyperspace at home.</summary>
+    /// <summary>The default data directory: the HYPERSPACE_DATA environment variable if set, otherwise .hyperspace in the home directory.</summary>
     public static string DefaultDataDirectory =>
         Environment.GetEnvironmentVariable("HYPERSPACE_DATA") is { Length: > 0 } configured
             ? configured
             : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".hyperspace");
 
-    /// <summary>What the data directory tells; null when no peer has written it. The peer may have been killed since.</summary>
-    /// <exception cref="IOException">The files can't be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">They belong to somebody else.</exception>
-    /// <exception cref="UriFormatException">The address is none.</exception>
+    /// <summary>
+    /// Reads the API URL and token from a data directory. Returns null if no peer has written them. A result does not guarantee that the peer is still running.
+    /// </summary>
+    /// <exception cref="IOException">The files cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">The files belong to another user.</exception>
+    /// <exception cref="UriFormatException">The URL file does not contain a valid URL.</exception>
     public static PeerLocation? Read(string dataDirectory)
     {
         var (url, token) = (Path.Combine(dataDirectory, UrlFileName), Path.Combine(dataDirectory, TokenFileName));

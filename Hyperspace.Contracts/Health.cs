@@ -1,11 +1,11 @@
 namespace Hyperspace.Contracts;
 
 /// <summary>
-/// Checks the health of an actor. Answered with <see cref="PartChecked"/>, or with a <see cref="Refusal"/> while it restarts; one that is
-/// stuck gives no answer.
+/// Checks the health of an actor. The actor replies with <see cref="PartChecked"/>, or with a <see cref="Refusal"/> while it restarts. A stuck actor does not
+/// reply.
 /// </summary>
 public sealed record CheckPart;
 
-/// <summary>The actor answers.</summary>
-/// <param name="Problem">What does not work, in a sentence without secrets; null: everything works.</param>
+/// <summary>An actor's reply to a health probe.</summary>
+/// <param name="Problem">A sentence that describes the problem and contains no secrets, or null if the actor is healthy.</param>
 public sealed record PartChecked(string? Problem = null);

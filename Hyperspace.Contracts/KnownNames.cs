@@ -1,19 +1,19 @@
 namespace Hyperspace.Contracts;
 
-/// <summary>Names that somebody gave, against those that there are: a misspelled one must not count as none. Pure.</summary>
+/// <summary>Validates user-supplied names against a set of known names and suggests corrections, so that a misspelled name is never silently ignored.</summary>
 public static class KnownNames
 {
     private const int MaxShown = 64;
 
-    /// <summary>What to say of the first given name that is not known; null when all are.</summary>
-    /// <param name="given">The names that were given.</param>
-    /// <param name="known">The names that there are.</param>
-    /// <param name="kind">What they name, as "parameter".</param>
-    /// <param name="path">What stands before each name, as "budget."; empty at the top.</param>
+    /// <summary>Returns an error message for the first unknown name, or null if all names are known.</summary>
+    /// <param name="given">The names to validate.</param>
+    /// <param name="known">The valid names.</param>
+    /// <param name="kind">The noun to use in the message, such as "parameter".</param>
+    /// <param name="path">The prefix to show before each name, such as "budget.". Empty for top-level names.</param>
     public static string? Refuse(IEnumerable<string> given, IReadOnlyCollection<string> known, string kind, string path = "") =>
         given.FirstOrDefault(name => !known.Contains(name)) is { } unknown ? Unknown(unknown, known, kind, path) : null;
 
-    /// <summary>The known name that was most likely meant; null when none is near.</summary>
+    /// <summary>Returns the known name that is most similar to <paramref name="name"/>, or null if no name is similar enough.</summary>
     public static string? Nearest(string name, IEnumerable<string> known)
     {
         if (name.Length > MaxShown)
@@ -35,19 +35,22 @@ public static class KnownNames
     {
         var shown = name.Length <= MaxShown ? name : name[..MaxShown] + "…";
         var there =
-            Nearest(name, known) is { } nearest ? $"did you mean '{path}{nearest}'?"
-            : known.Count == 0 ? "none is taken."
-            : $"there are {string.Join(", ", known)}.";
-        return $"There is no {kind} '{path}{shown}'; {there}";
+            Nearest(name, known) is { } nearest ? $"Did you mean '{path}{nearest}'?"
+            : known.Count == 0 ? "None are accepted."
+            : $"Expected one of: {string.Join(", ", known)}.";
+        return $"Unknown {kind} '{path}{shown}'. {there}";
     }
 
-    // Another language's spelling is the same name: max_price and maxPrice.
+    // Ignore differences in naming convention, so that max_price matches maxPrice.
     private static string Plain(string name) => new([.. name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant)]);
 
     private static bool IsPart(string one, string other) =>
         Math.Min(one.Length, other.Length) > 1 && (one.Contains(other, StringComparison.Ordinal) || other.Contains(one, StringComparison.Ordinal));
 
-    /// <summary>How many letters to insert, delete, replace, or swap with their neighbour make one text of the other (optimal string alignment).</summary>
+    /// <summary>
+    /// Returns the optimal string alignment distance: the number of insertions, deletions, substitutions and adjacent transpositions that turn one string into
+    /// the other.
+    /// </summary>
     private static int Edits(string a, string b)
     {
         var costs = new int[a.Length + 1, b.Length + 1];

@@ -1,10 +1,10 @@
 namespace Hyperspace.Contracts;
 
-/// <summary>A command that was not carried out: a value, never an exception.</summary>
-/// <param name="Code">A stable code out of <see cref="ErrorCodes"/>.</param>
-/// <param name="Message">A sentence that says what to do.</param>
+/// <summary>The reply to a command that was not executed. Expected failures are returned as this value, never thrown.</summary>
+/// <param name="Code">A stable code from <see cref="ErrorCodes"/>.</param>
+/// <param name="Message">A message that describes the failure and how to resolve it.</param>
 public sealed record Refusal(string Code, string Message)
 {
-    /// <summary>What programs need of the message: a JSON object, whose members stand beside <c>code</c> in <c>data</c> of a JSON-RPC error.</summary>
+    /// <summary>Machine-readable details as a JSON object. The object's members appear next to <c>code</c> in the <c>data</c> of a JSON-RPC error.</summary>
     public string? Data { get; init; }
 }

@@ -6,21 +6,21 @@ using System.Text.Unicode;
 namespace Hyperspace.Contracts;
 
 /// <summary>
-/// Reads JSON whose strings can all be read. The parser of .NET also takes damaged UTF-8 and escaped halves of surrogate pairs, and
-/// fails by another exception when somebody reads such a string later on; here both are a <see cref="JsonException"/> at once.
+/// Parses JSON and validates all of its strings up front. The .NET parser accepts invalid UTF-8 and escaped unpaired surrogates, and throws a different
+/// exception type later, when the string is read. This class throws a <see cref="JsonException"/> during parsing instead.
 /// </summary>
 public static class StrictJson
 {
     private const int DefaultDepth = 64;
     private static readonly UTF8Encoding Utf8Strict = new(false, true);
 
-    /// <summary>Checks all strings and names of a JSON text.</summary>
-    /// <exception cref="JsonException">The text is not UTF-8, or holds half of a surrogate pair.</exception>
+    /// <summary>Validates all string values and property names in a JSON document.</summary>
+    /// <exception cref="JsonException">The input is not valid UTF-8, or contains an unpaired surrogate.</exception>
     public static void Check(ReadOnlySpan<byte> utf8, int maxDepth = 0)
     {
         if (!Utf8.IsValid(utf8))
         {
-            throw new JsonException("The text is not UTF-8.");
+            throw new JsonException("The JSON text is not valid UTF-8.");
         }
 
         if (utf8.IndexOf("\\u"u8) < 0)
@@ -47,14 +47,14 @@ public static class StrictJson
                 }
                 catch (InvalidOperationException e)
                 {
-                    throw new JsonException("The text holds half of a surrogate pair.", e);
+                    throw new JsonException("The JSON text contains an unpaired UTF-16 surrogate.", e);
                 }
             }
         }
     }
 
-    /// <summary>As <see cref="JsonDocument.Parse(ReadOnlyMemory{byte}, JsonDocumentOptions)"/>.</summary>
-    /// <exception cref="JsonException">It is no JSON, or has a string that cannot be read.</exception>
+    /// <summary>Validates all strings, then parses the input with <see cref="JsonDocument.Parse(ReadOnlyMemory{byte}, JsonDocumentOptions)"/>.</summary>
+    /// <exception cref="JsonException">The input is not valid JSON, or contains an invalid string.</exception>
     public static JsonDocument Parse(ReadOnlyMemory<byte> utf8, JsonDocumentOptions options = default)
     {
         Check(utf8.Span, options.MaxDepth);
@@ -64,8 +64,10 @@ public static class StrictJson
     /// <inheritdoc cref="Parse(ReadOnlyMemory{byte}, JsonDocumentOptions)"/>
     public static JsonDocument Parse(string json, JsonDocumentOptions options = default) => Parse(Bytes(json), options);
 
-    /// <summary>As <see cref="JsonNode.Parse(ReadOnlySpan{byte}, JsonNodeOptions?, JsonDocumentOptions)"/>.</summary>
-    /// <exception cref="JsonException">It is no JSON, or has a string that cannot be read.</exception>
+    /// <summary>
+    /// Validates all strings, then parses the input with <see cref="JsonNode.Parse(ReadOnlySpan{byte}, JsonNodeOptions?, JsonDocumentOptions)"/>.
+    /// </summary>
+    /// <exception cref="JsonException">The input is not valid JSON, or contains an invalid string.</exception>
     public static JsonNode? ParseNode(ReadOnlySpan<byte> utf8, JsonDocumentOptions options = default)
     {
         Check(utf8, options.MaxDepth);
@@ -83,7 +85,7 @@ public static class StrictJson
         }
         catch (EncoderFallbackException e)
         {
-            throw new JsonException("The text holds half of a surrogate pair.", e);
+            throw new JsonException("The JSON text contains an unpaired UTF-16 surrogate.", e);
         }
     }
 }

@@ -1,172 +1,172 @@
 namespace Hyperspace.Contracts;
 
-/// <summary>Gossip topics, DHT keys and rpc methods that peers agree on.</summary>
+/// <summary>The gossip topic names that all peers use.</summary>
 public static class Topics
 {
-    /// <summary>Parent of all capability topics: newcomers listen here.</summary>
+    /// <summary>The parent of all capability topics. New peers subscribe to this topic.</summary>
     public const string Capabilities = "hyperspace/capabilities";
 
-    /// <summary>Prefix of the trajectory topics.</summary>
+    /// <summary>The prefix of the trajectory topics.</summary>
     public const string TrajectoriesPrefix = "hyperspace/trajectories/";
 
-    /// <summary>Parent of all settlement topics: ledger peers listen here.</summary>
+    /// <summary>The parent of all settlement topics. Peers that keep a ledger subscribe to this topic.</summary>
     public const string Settlements = "hyperspace/settlements";
 
-    /// <summary>Parent of all reputation topics: newcomers listen here.</summary>
+    /// <summary>The parent of all reputation topics. New peers subscribe to this topic.</summary>
     public const string Reputation = "hyperspace/reputation";
 
-    /// <summary>Votes on what a search found.</summary>
+    /// <summary>The topic for votes on search results.</summary>
     public const string MatrixFeedback = "hyperspace/matrix/feedback";
 
-    /// <summary>What each peer learnt from its own votes and runs, as sums.</summary>
+    /// <summary>The topic for each peer's aggregated outcomes from its own votes and runs.</summary>
     public const string MatrixModel = "hyperspace/matrix/model";
 
-    /// <summary>Which peers hold vnodes of the distributed memory, and what they have.</summary>
+    /// <summary>The topic on which peers announce that they store vnodes of the distributed memory, and which data they have.</summary>
     public const string Memory = "hyperspace/crdt/sync/memory";
 
-    /// <summary>Prefix of the topics on which tasks are offered.</summary>
+    /// <summary>The prefix of the topics on which tasks are offered.</summary>
     public const string TasksPrefix = "hyperspace/tasks/";
 
-    /// <summary>Where tasks of a type are offered.</summary>
+    /// <summary>Returns the topic on which tasks of the given type are offered.</summary>
     public static string Tasks(string taskType) => TasksPrefix + taskType;
 
-    /// <summary>One peer's capability topic.</summary>
+    /// <summary>Returns the capability topic of a peer.</summary>
     public static string CapabilitiesOf(string peerId) => $"{Capabilities}/{peerId}";
 
-    /// <summary>A task type's trajectory topic.</summary>
+    /// <summary>Returns the trajectory topic of a task type.</summary>
     public static string Trajectories(string taskType) => TrajectoriesPrefix + taskType;
 
-    /// <summary>Topic of the ratings of one peer.</summary>
+    /// <summary>Returns the topic for ratings of a peer.</summary>
     public static string ReputationOf(string peerId) => $"{Reputation}/{peerId}";
 
-    /// <summary>A round's settlement topic.</summary>
+    /// <summary>Returns the settlement topic of a round.</summary>
     public static string SettlementsOf(string round) => $"{Settlements}/{round}";
 }
 
-/// <summary>The types that an envelope may have.</summary>
+/// <summary>The type identifiers of signed envelopes.</summary>
 public static class EnvelopeTypes
 {
-    /// <summary>Payload <c>CapabilityRecord</c>.</summary>
+    /// <summary>The envelope type for a <c>CapabilityRecord</c> payload.</summary>
     public const string Capabilities = "hyperspace.capabilities";
 
-    /// <summary>Payload <c>CapabilityQuery</c>.</summary>
+    /// <summary>The envelope type for a <c>CapabilityQuery</c> payload.</summary>
     public const string CapabilityQuery = "hyperspace.capability-query";
 
-    /// <summary>Payload <c>Trajectory</c>.</summary>
+    /// <summary>The envelope type for a <c>Trajectory</c> payload.</summary>
     public const string Trajectory = "hyperspace.trajectory";
 
-    /// <summary>Payload <c>ExemplarCredits</c>.</summary>
+    /// <summary>The envelope type for an <c>ExemplarCredits</c> payload.</summary>
     public const string ExemplarCredits = "hyperspace.exemplar-credits";
 
-    /// <summary>Payload <c>PlaybookDelta</c>.</summary>
+    /// <summary>The envelope type for a <c>PlaybookDelta</c> payload.</summary>
     public const string PlaybookDelta = "hyperspace.playbook-delta";
 
-    /// <summary>Payload <c>MatrixVotes</c>.</summary>
+    /// <summary>The envelope type for a <c>MatrixVotes</c> payload.</summary>
     public const string MatrixVotes = "hyperspace.matrix-votes";
 
-    /// <summary>Payload <c>MatrixDelta</c>.</summary>
+    /// <summary>The envelope type for a <c>MatrixDelta</c> payload.</summary>
     public const string MatrixDelta = "hyperspace.matrix-delta";
 
-    /// <summary>Payload <c>Rating</c>.</summary>
+    /// <summary>The envelope type for a <c>Rating</c> payload.</summary>
     public const string Rating = "hyperspace.rating";
 
-    /// <summary>Payload <c>ServiceReceipt</c>.</summary>
+    /// <summary>The envelope type for a <c>ServiceReceipt</c> payload.</summary>
     public const string ServiceReceipt = "hyperspace.service-receipt";
 
-    /// <summary>Payload <c>CallRefund</c>.</summary>
+    /// <summary>The envelope type for a <c>CallRefund</c> payload.</summary>
     public const string Refund = "hyperspace.refund";
 
-    /// <summary>Payload <c>Settlement</c>.</summary>
+    /// <summary>The envelope type for a <c>Settlement</c> payload.</summary>
     public const string Settlement = "hyperspace.settlement";
 
-    /// <summary>Payload <c>MemoryItem</c>.</summary>
+    /// <summary>The envelope type for a <c>MemoryItem</c> payload.</summary>
     public const string Memory = "hyperspace.memory";
 
-    /// <summary>Payload <c>MemoryForget</c>.</summary>
+    /// <summary>The envelope type for a <c>MemoryForget</c> payload.</summary>
     public const string MemoryForget = "hyperspace.memory-forget";
 
-    /// <summary>Payload <c>MemoryReplace</c>.</summary>
+    /// <summary>The envelope type for a <c>MemoryReplace</c> payload.</summary>
     public const string MemoryReplace = "hyperspace.memory-replace";
 
-    /// <summary>Payload <c>MemoryHolder</c>.</summary>
+    /// <summary>The envelope type for a <c>MemoryHolder</c> payload.</summary>
     public const string MemoryHolder = "hyperspace.memory-holder";
 
-    /// <summary>Payload <c>TaskOffer</c>.</summary>
+    /// <summary>The envelope type for a <c>TaskOffer</c> payload.</summary>
     public const string TaskOffer = "hyperspace.task-offer";
 }
 
-/// <summary>Methods of <c>/hyperspace/rpc/1.0.0</c>.</summary>
+/// <summary>The method names of the peer-to-peer protocol <c>/hyperspace/rpc/1.0.0</c>.</summary>
 public static class RpcMethods
 {
-    /// <summary>Server streaming: <c>ToolInvocation</c> → <c>ToolInvocationFrame</c>….</summary>
+    /// <summary>Calls a tool. Server streaming: <c>ToolInvocation</c> → stream of <c>ToolInvocationFrame</c>.</summary>
     public const string ToolInvoke = "tool.invoke";
 
-    /// <summary>Server streaming: <c>ToolStreamRequest</c> → <c>ToolStreamFrame</c>….</summary>
+    /// <summary>Calls a streaming tool. Server streaming: <c>ToolStreamRequest</c> → stream of <c>ToolStreamFrame</c>.</summary>
     public const string ToolStream = "tool.stream";
 
-    /// <summary>Unary: <c>ToolStreamPayment</c> → <c>VoucherPaymentReply</c>.</summary>
+    /// <summary>Pays for more tokens of a stream. Unary: <c>ToolStreamPayment</c> → <c>VoucherPaymentReply</c>.</summary>
     public const string ToolStreamPay = "tool.stream.pay";
 
-    /// <summary>Unary: <c>OpenChannel</c> → <c>OpenChannelReply</c>.</summary>
+    /// <summary>Opens a payment channel. Unary: <c>OpenChannel</c> → <c>OpenChannelReply</c>.</summary>
     public const string ChannelOpen = "channel.open";
 
-    /// <summary>Unary: <c>ChannelQuery</c> → <c>ChannelStanding</c>.</summary>
+    /// <summary>Returns the payee's state of a channel. Unary: <c>ChannelQuery</c> → <c>ChannelStanding</c>.</summary>
     public const string ChannelStatus = "channel.status";
 
-    /// <summary>Unary: <c>ChannelTermsQuery</c> → <c>ChannelTermsReply</c>.</summary>
+    /// <summary>Returns the payee's channel terms. Unary: <c>ChannelTermsQuery</c> → <c>ChannelTermsReply</c>.</summary>
     public const string ChannelTerms = "channel.terms";
 
-    /// <summary>Unary: <c>VoucherPayment</c> → <c>VoucherPaymentReply</c>.</summary>
+    /// <summary>Sends a voucher to the payee. Unary: <c>VoucherPayment</c> → <c>VoucherPaymentReply</c>.</summary>
     public const string ChannelVoucher = "channel.voucher";
 
-    /// <summary>Unary: <c>TopUpChannel</c> → <c>ChannelReply</c>.</summary>
+    /// <summary>Increases a channel's deposit. Unary: <c>TopUpChannel</c> → <c>ChannelReply</c>.</summary>
     public const string ChannelTopUp = "channel.topUp";
 
-    /// <summary>Unary: <c>CloseChannel</c> → <c>ChannelReply</c>.</summary>
+    /// <summary>Closes a payment channel. Unary: <c>CloseChannel</c> → <c>ChannelReply</c>.</summary>
     public const string ChannelClose = "channel.close";
 
-    /// <summary>Unary: empty → <c>Envelope</c> of a <c>CapabilityRecord</c>.</summary>
+    /// <summary>Returns a peer's capabilities. Unary: empty → <c>Envelope</c> that contains a <c>CapabilityRecord</c>.</summary>
     public const string CapabilitiesGet = "capabilities.get";
 
-    /// <summary>Unary: <c>AgentCardRequest</c> → <c>AgentCardReply</c>.</summary>
+    /// <summary>Returns the card of an announced A2A agent. Unary: <c>AgentCardRequest</c> → <c>AgentCardReply</c>.</summary>
     public const string CapabilitiesCard = "capabilities.card";
 
-    /// <summary>Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>; ratings and settlements.</summary>
+    /// <summary>Synchronizes ratings and settlements. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>.</summary>
     public const string RecordsSync = "records.sync";
 
-    /// <summary>Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>; of a task type.</summary>
+    /// <summary>Synchronizes the trajectories of a task type. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>.</summary>
     public const string TrajectoriesSync = "trajectories.sync";
 
-    /// <summary>Unary: <c>TrajectoryBodyRequest</c> → <c>TrajectoryBodyReply</c>.</summary>
+    /// <summary>Returns the full body of a trajectory. Unary: <c>TrajectoryBodyRequest</c> → <c>TrajectoryBodyReply</c>.</summary>
     public const string TrajectoriesBody = "trajectories.body";
 
-    /// <summary>Unary: <c>MemoryPutRequest</c> → <c>MemoryPutReply</c>.</summary>
+    /// <summary>Stores memory records on a replica. Unary: <c>MemoryPutRequest</c> → <c>MemoryPutReply</c>.</summary>
     public const string MemoryPut = "memory.put";
 
-    /// <summary>Unary: <c>MemoryMissingRequest</c> → <c>MemoryMissingReply</c>.</summary>
+    /// <summary>Checks which memory records a replica is missing. Unary: <c>MemoryMissingRequest</c> → <c>MemoryMissingReply</c>.</summary>
     public const string MemoryMissing = "memory.missing";
 
-    /// <summary>Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>; the set is the number of a vnode.</summary>
+    /// <summary>Synchronizes a vnode, whose number is the set name. Unary: <c>SetSyncRequest</c> → <c>SetSyncReply</c>.</summary>
     public const string MemorySync = "memory.sync";
 
-    /// <summary>Unary: <c>MemoryOwnRequest</c> → <c>MemoryOwnReply</c>.</summary>
+    /// <summary>Returns the caller's own memory records. Unary: <c>MemoryOwnRequest</c> → <c>MemoryOwnReply</c>.</summary>
     public const string MemoryOwn = "memory.own";
 
-    /// <summary>Unary: <c>MemoryRecallRequest</c> → <c>MemoryRecallReply</c>.</summary>
+    /// <summary>Searches a replica's notes. Unary: <c>MemoryRecallRequest</c> → <c>MemoryRecallReply</c>.</summary>
     public const string MemoryRecall = "memory.recall";
 
-    /// <summary>Unary: empty → <c>Envelope</c> of a <c>MemoryHolder</c>.</summary>
+    /// <summary>Returns a peer's replica announcement. Unary: empty → <c>Envelope</c> that contains a <c>MemoryHolder</c>.</summary>
     public const string MemoryHolder = "memory.holder";
 
-    /// <summary>Unary: <c>TaskBid</c> → empty.</summary>
+    /// <summary>Bids on an offered task. Unary: <c>TaskBid</c> → empty.</summary>
     public const string TaskBid = "task.bid";
 
-    /// <summary>Unary: <c>TaskProgress</c> → empty.</summary>
+    /// <summary>Reports progress on a task. Unary: <c>TaskProgress</c> → empty.</summary>
     public const string TaskProgress = "task.progress";
 
-    /// <summary>Unary: <c>TaskCancel</c> → empty.</summary>
+    /// <summary>Cancels a task. Unary: <c>TaskCancel</c> → empty.</summary>
     public const string TaskCancel = "task.cancel";
 
-    /// <summary>Unary: <c>MatrixSyncRequest</c> → <c>MatrixSyncReply</c>.</summary>
+    /// <summary>Synchronizes matrix records. Unary: <c>MatrixSyncRequest</c> → <c>MatrixSyncReply</c>.</summary>
     public const string MatrixSync = "matrix.sync";
 }

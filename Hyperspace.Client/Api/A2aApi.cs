@@ -4,15 +4,20 @@ using System.Text.Json;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Announces an A2A agent to the network: others find it, call it as a tool of this peer, and pay for it. The agent itself needs to know nothing of
-/// that. Its card goes to other peers as it is; keep secrets out of it. Announcing it again replaces it; tool.unregister withdraws it.
+/// Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. The agent needs no changes. The
+/// agent card is published unmodified, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use tool.unregister
+/// to withdraw the agent.
 /// </summary>
-/// <param name="AgentCard">The agent's card (A2A 1.0 or 0.3), or a URL: the card's, or the agent's. An agent whose card names no address is
-/// found, and can't be called.</param>
-/// <param name="Price">Per call; 0: it is free. Without it a new agent is free, and one that has a price is not replaced.</param>
+/// <param name="AgentCard">
+/// The agent card (A2A 1.0 or 0.3), the URL of the card, or the URL of the agent. If the card contains no endpoint address, the agent can be discovered but not
+/// called.
+/// </param>
+/// <param name="Price">The price per call, or 0 for a free agent. If omitted, a new agent is free, and a request to replace a paid agent is rejected.</param>
 /// <param name="Currency">The currency of the price.</param>
-/// <param name="Capabilities">Tags, besides those of the card's skills.</param>
-/// <param name="Headers">Headers of each request to the agent, as Authorization. Kept in the data directory, never shown.</param>
+/// <param name="Capabilities">Tags to publish in addition to the tags of the card's skills.</param>
+/// <param name="Headers">
+/// HTTP headers to send with every request to the agent, such as Authorization. The headers are stored in the data directory and are never displayed.
+/// </param>
 [Method("bridge.announceA2AAgent"), Repeatable]
 public sealed record BridgeAnnounceA2AAgent(
     [MaxLength(64 * 1024)] JsonElement AgentCard,
@@ -22,19 +27,21 @@ public sealed record BridgeAnnounceA2AAgent(
     [MaxLength(64)] IReadOnlyDictionary<string, string>? Headers = null
 ) : IRequest<AnnouncedAgent>;
 
-/// <summary>The card of an A2A agent that any peer has announced. Who announced it is told by provider, whatever the card says.</summary>
-/// <param name="ToolId">The agent, as tool.discover or matrix.search gives it.</param>
+/// <summary>
+/// Returns the card of an A2A agent announced by any peer. To identify the announcing peer, use the provider field of the result, not the contents of the card.
+/// </summary>
+/// <param name="ToolId">The agent's tool ID, as returned by tool.discover or matrix.search.</param>
 [Method("bridge.agentCard"), Repeatable]
 public sealed record BridgeAgentCard([MaxLength(256)] string ToolId) : IRequest<AgentCard>;
 
-/// <summary>An agent that is a tool now.</summary>
-/// <param name="ToolId">PEER/NAME.</param>
-/// <param name="Note">What you should know, as why it can't be called yet.</param>
+/// <summary>An A2A agent that was announced as a tool.</summary>
+/// <param name="ToolId">The agent's tool ID, in the form PEER/NAME.</param>
+/// <param name="Note">A warning about the announcement, such as why the agent cannot be called yet, or null if there is no warning.</param>
 public sealed record AnnouncedAgent(string ToolId, string? Note);
 
-/// <summary>An agent's card.</summary>
-/// <param name="ToolId">The agent.</param>
-/// <param name="Provider">The peer that announced it.</param>
-/// <param name="Card">The card, as A2A has it.</param>
-/// <param name="Sha256">Of the card's bytes as they were announced; the peer has signed it.</param>
+/// <summary>The card of an announced A2A agent.</summary>
+/// <param name="ToolId">The agent's tool ID.</param>
+/// <param name="Provider">The ID of the peer that announced the agent.</param>
+/// <param name="Card">The agent card, in A2A format.</param>
+/// <param name="Sha256">The hex-encoded SHA-256 hash of the card as it was announced. The provider has signed this hash.</param>
 public sealed record AgentCard(string ToolId, string Provider, JsonElement Card, string Sha256);

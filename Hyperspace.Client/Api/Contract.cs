@@ -3,69 +3,69 @@ using System.ComponentModel.DataAnnotations;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// A request of the local API, which a peer answers with a <typeparamref name="TResult"/>. The record is the one source of what its method
-/// takes: validation, JSON Schema and documentation are read from its parameters, their attributes and doc comments.
+/// A local API request whose result is a <typeparamref name="TResult"/>. The request record is the single definition of its method's parameters. Validation
+/// rules, JSON Schema and documentation are generated from the record's parameters, attributes and doc comments.
 /// </summary>
-/// <typeparam name="TResult">The result.</typeparam>
+/// <typeparam name="TResult">The result type.</typeparam>
 public interface IRequest<TResult>;
 
-/// <summary>The JSON-RPC method that takes a request.</summary>
-/// <param name="name">Its name, as <c>tool.invoke</c>.</param>
+/// <summary>Specifies the JSON-RPC method that handles a request record.</summary>
+/// <param name="name">The method name, such as <c>tool.invoke</c>.</param>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class MethodAttribute(string name) : Attribute
 {
-    /// <summary>Its name.</summary>
+    /// <summary>The JSON-RPC method name.</summary>
     public string Name { get; } = name;
 }
 
 /// <summary>
-/// A method that may be called again when its answer was lost: it changes nothing, or the same once more, and pays nothing twice. Others are called
-/// again only with their <see cref="IdempotencyKeyAttribute"/>.
+/// Marks a method as safe to retry after a lost response. Such a method is read-only or idempotent, and never pays twice. Other methods may be retried only
+/// with an idempotency key (see <see cref="IdempotencyKeyAttribute"/>).
 /// </summary>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class RepeatableAttribute : Attribute;
 
-/// <summary>Names the call: sent again with the same one, it is carried out and paid once.</summary>
+/// <summary>Marks a parameter as the request's idempotency key. Requests with the same key are executed and paid only once.</summary>
 [AttributeUsage(AttributeTargets.Parameter)]
 public sealed class IdempotencyKeyAttribute : Attribute;
 
 /// <summary>
-/// What the API answered may be given back to it whole: members that these answers have beside the record's own are taken, and say nothing.
+/// Allows API results to be passed back unchanged as this record. Fields of the listed result types that this record does not define are accepted and ignored.
 /// </summary>
-/// <param name="answers">Records of answers.</param>
+/// <param name="answers">The result types that may be passed back.</param>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class TakesBackAttribute(params Type[] answers) : Attribute
 {
-    /// <summary>Records of answers.</summary>
+    /// <summary>The result types that may be passed back.</summary>
     public IReadOnlyList<Type> Answers { get; } = answers;
 }
 
-/// <summary>Free JSON that must be an object.</summary>
+/// <summary>Requires a free-form JSON parameter to be an object.</summary>
 [AttributeUsage(AttributeTargets.Parameter)]
 public sealed class JsonObjectAttribute : Attribute;
 
-/// <summary>The longest text in a list or a map, in characters.</summary>
-/// <param name="length">So many.</param>
+/// <summary>Specifies the maximum length of each string in a list or map.</summary>
+/// <param name="length">The maximum length, in characters.</param>
 [AttributeUsage(AttributeTargets.Parameter)]
 public sealed class MaxItemLengthAttribute(int length) : Attribute
 {
-    /// <summary>So many.</summary>
+    /// <summary>The maximum length of each string, in characters.</summary>
     public int Length { get; } = length;
 }
 
-/// <summary>The code of a currency, as USDC.</summary>
+/// <summary>Requires a parameter to be a currency code, such as USDC.</summary>
 [AttributeUsage(AttributeTargets.Parameter)]
 public sealed class CurrencyCodeAttribute() : RegularExpressionAttribute("^[A-Z0-9]{2,12}$")
 {
     /// <inheritdoc/>
-    public override string FormatErrorMessage(string name) => "a currency code: 2 to 12 capital letters or digits, as in USDC";
+    public override string FormatErrorMessage(string name) => "a currency code of 2 to 12 uppercase letters or digits, such as USDC";
 }
 
-/// <summary>A JSON-RPC notification that a peer sends over the WebSocket, with this record as its parameters.</summary>
-/// <param name="name">Its name, as <c>tool.tokens</c>.</param>
+/// <summary>Marks a record as the parameters of a JSON-RPC notification that the peer sends over the WebSocket.</summary>
+/// <param name="name">The notification name, such as <c>tool.tokens</c>.</param>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class NotificationAttribute(string name) : Attribute
 {
-    /// <summary>Its name.</summary>
+    /// <summary>The JSON-RPC notification name.</summary>
     public string Name { get; } = name;
 }

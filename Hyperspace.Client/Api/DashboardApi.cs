@@ -1,12 +1,13 @@
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Makes a link that opens the dashboard in a browser of this machine. It works once, and for two minutes; what it opens lasts for twelve hours.
+/// Creates a sign-in link that opens the dashboard in a browser on this machine. The link can be used once and expires after two minutes. The dashboard session
+/// lasts twelve hours.
 /// </summary>
 [Method("dashboard.link")]
 public sealed record DashboardLink : IRequest<DashboardAddress>;
 
-/// <summary>Where the dashboard opens.</summary>
-/// <param name="Url">The link. Whoever opens it first may do all that this API can.</param>
-/// <param name="ExpiresAt">Until when it works.</param>
+/// <summary>A single-use sign-in link for the dashboard.</summary>
+/// <param name="Url">The link. The first person to open it gets full access to this API.</param>
+/// <param name="ExpiresAt">The time at which the link expires.</param>
 public sealed record DashboardAddress(string Url, DateTimeOffset ExpiresAt);

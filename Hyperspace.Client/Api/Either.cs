@@ -3,28 +3,30 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>A result that is a list or, when more was asked for, a record.</summary>
-/// <typeparam name="TList">The list.</typeparam>
-/// <typeparam name="TRecord">The record.</typeparam>
+/// <summary>A result that is a list by default, or a record if the request asked for more detail.</summary>
+/// <typeparam name="TList">The list type.</typeparam>
+/// <typeparam name="TRecord">The record type.</typeparam>
 [JsonConverter(typeof(EitherConverter))]
 public sealed record Either<TList, TRecord>
     where TList : class
     where TRecord : class
 {
-    /// <summary>The list.</summary>
+    /// <summary>Creates a result that contains a list.</summary>
     public Either(TList list) => List = list;
 
-    /// <summary>The record.</summary>
+    /// <summary>Creates a result that contains a record.</summary>
     public Either(TRecord record) => Record = record;
 
-    /// <summary>The list, unless there is a record.</summary>
+    /// <summary>The list, or null if the result is a record.</summary>
     public TList? List { get; }
 
-    /// <summary>The record, unless there is a list.</summary>
+    /// <summary>The record, or null if the result is a list.</summary>
     public TRecord? Record { get; }
 }
 
-/// <summary>Writes whichever there is; an array is read as the list.</summary>
+/// <summary>
+/// Serializes an <see cref="Either{TList, TRecord}"/> as the value that it contains. Deserializes a JSON array as the list, and any other value as the record.
+/// </summary>
 internal sealed class EitherConverter : JsonConverterFactory
 {
     public override bool CanConvert(Type typeToConvert) => typeToConvert.IsGenericType && typeToConvert.GetGenericTypeDefinition() == typeof(Either<,>);

@@ -5,15 +5,15 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// A signed amount that may be larger than a decimal holds: a JSON number, or text with a whole number of the smallest unit (wei, or millionths of
-/// a currency) where a number could be read wrongly.
+/// A signed amount that may exceed the range of a decimal. The amount is serialized as a JSON number. If a number could lose precision, it is serialized as a
+/// string that contains an integer count of the smallest unit (wei, or millionths of the currency unit).
 /// </summary>
-/// <param name="Text">Its digits.</param>
-/// <param name="IsText">Whether it is text in JSON.</param>
+/// <param name="Text">The digits of the amount.</param>
+/// <param name="IsText">Whether the amount is serialized as a JSON string instead of a number.</param>
 [JsonConverter(typeof(ExactNumberConverter))]
 public readonly record struct ExactNumber(string Text, bool IsText)
 {
-    /// <summary>A decimal.</summary>
+    /// <summary>Creates an amount that is serialized as a JSON number.</summary>
     public ExactNumber(decimal value)
         : this(value.ToString(CultureInfo.InvariantCulture), false) { }
 
@@ -21,7 +21,7 @@ public readonly record struct ExactNumber(string Text, bool IsText)
     public override string ToString() => Text;
 }
 
-/// <summary>Writes and reads the digits as they are.</summary>
+/// <summary>Reads and writes an <see cref="ExactNumber"/> without changing its digits.</summary>
 internal sealed class ExactNumberConverter : JsonConverter<ExactNumber>
 {
     public override ExactNumber Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -2,19 +2,24 @@ using System.ComponentModel.DataAnnotations;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>What each account holds. Debits are positive, credits negative; all accounts of a currency sum to zero.</summary>
-/// <param name="Prefix">Only accounts that begin so: peer:, channel:, session:, escrow:, wallet:, gas:, cash, income or expense.</param>
-/// <param name="After">Go on after this account, the next of the answer before.</param>
-/// <param name="Limit">Most accounts.</param>
+/// <summary>
+/// Lists the balances of ledger accounts. Debits are positive and credits are negative. The balances of all accounts in a currency sum to zero.
+/// </summary>
+/// <param name="Prefix">
+/// Returns only accounts whose names start with this prefix, such as "peer:", "channel:", "session:", "escrow:", "wallet:", "gas:", "cash", "income" or
+/// "expense".
+/// </param>
+/// <param name="After">The account after which to continue. Pass the next field of the previous page.</param>
+/// <param name="Limit">The maximum number of accounts to return.</param>
 [Method("ledger.balances"), Repeatable]
 public sealed record LedgerBalances([MaxLength(240)] string? Prefix = null, [MaxLength(240)] string? After = null, [Range(1, 1000)] int Limit = 100)
     : IRequest<AccountBalances>;
 
-/// <summary>An account's lines, oldest first, each with the balance after it.</summary>
-/// <param name="Account">As peer:12D3KooW…, channel:0x…, session:ses_…, income.</param>
-/// <param name="Currency">Only this currency's lines.</param>
-/// <param name="After">Go on after this cursor, the next of the answer before.</param>
-/// <param name="Limit">Most lines.</param>
+/// <summary>Returns the statement of a ledger account, oldest line first, with a running balance.</summary>
+/// <param name="Account">The account name, such as peer:12D3KooW…, channel:0x…, session:ses_… or income.</param>
+/// <param name="Currency">Returns only lines in this currency.</param>
+/// <param name="After">The cursor after which to continue. Pass the next field of the previous page.</param>
+/// <param name="Limit">The maximum number of lines to return.</param>
 [Method("ledger.statement"), Repeatable]
 public sealed record LedgerStatement(
     [MaxLength(240)] string Account,
@@ -24,41 +29,46 @@ public sealed record LedgerStatement(
 ) : IRequest<AccountStatement>;
 
 /// <summary>
-/// Derives the whole ledger from the payments journal a second time and compares: every entry and balance, each currency's sum of zero,
-/// closed rounds, and the channels' own books.
+/// Audits the ledger by recomputing it from the payments journal. Verifies every entry, balance and closed round, checks that each currency sums to zero, and
+/// compares the ledger with each channel's own state.
 /// </summary>
-/// <param name="Account">Compare only the lines and the balance of this account.</param>
+/// <param name="Account">Audits only the lines and balance of this account.</param>
 [Method("ledger.audit"), Repeatable]
 public sealed record LedgerAudit([MaxLength(240)] string? Account = null) : IRequest<Audit>;
 
-/// <summary>Rounds of settlements: this peer's, those heard from others, and how they fit each other.</summary>
-/// <param name="Round">Only this round, as 20261123T075000Z; the newest ones unless given.</param>
+/// <summary>Lists the settlements of this peer and those received from other peers, and reports whether they agree.</summary>
+/// <param name="Round">Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned.</param>
 [Method("ledger.settlements"), Repeatable]
 public sealed record LedgerSettlements([MaxLength(32)] string? Round = null) : IRequest<Settlements>;
 
-/// <summary>Closes the round of the current period now, and publishes it. The clock does that by itself when the period is over.</summary>
+/// <summary>Closes and publishes the current settlement round immediately. Rounds also close automatically at the end of their period.</summary>
 [Method("ledger.closeRound")]
 public sealed record LedgerCloseRound : IRequest<Settlement>;
 
-/// <summary>What a peer may still come to owe this one on trust. What each owes the other is netted, and the other peer is told the same.</summary>
-/// <param name="Peer">Its peer id.</param>
+/// <summary>
+/// Returns the credit that another peer has left with this peer, per currency. Debts in both directions are netted. The same figures are reported to the other
+/// peer.
+/// </summary>
+/// <param name="Peer">The ID of the other peer.</param>
 [Method("ledger.credit"), Repeatable]
 public sealed record LedgerCredit([MaxLength(240)] string Peer) : IRequest<IReadOnlyList<Credit>>;
 
-/// <summary>Sets how much a peer may owe this one on trust. Deposits that its channels have already stay.</summary>
-/// <param name="Peer">Its peer id.</param>
-/// <param name="Limit">The most that it may owe, net; without it this peer's usual limit (--max-credit).</param>
-/// <param name="Currency">The currency of limit.</param>
+/// <summary>
+/// Sets another peer's credit limit, which is the amount that it may owe this peer without an escrow. The deposits of existing channels are not affected.
+/// </summary>
+/// <param name="Peer">The ID of the other peer.</param>
+/// <param name="Limit">The maximum net amount that the other peer may owe. If omitted, the default limit (--max-credit) applies.</param>
+/// <param name="Currency">The currency of the limit.</param>
 [Method("ledger.limit"), Repeatable]
 public sealed record LedgerLimit([MaxLength(240)] string Peer, decimal? Limit = null, [CurrencyCode] string Currency = "USDC")
     : IRequest<IReadOnlyList<Credit>>;
 
-/// <summary>Records money that a peer has paid to this one another way than over channels: it owes so much less.</summary>
-/// <param name="Peer">Its peer id.</param>
-/// <param name="Amount">How much.</param>
-/// <param name="Currency">The currency of amount.</param>
-/// <param name="Reference">Names the payment: the same one is not counted twice.</param>
-/// <param name="Memo">What for.</param>
+/// <summary>Records a payment that this peer received outside a payment channel. The payment reduces the other peer's debt.</summary>
+/// <param name="Peer">The ID of the peer that paid.</param>
+/// <param name="Amount">The amount received.</param>
+/// <param name="Currency">The currency of the amount.</param>
+/// <param name="Reference">A unique reference for the payment. Payments with the same reference are counted only once.</param>
+/// <param name="Memo">A description of the payment.</param>
 [Method("ledger.received")]
 public sealed record LedgerReceived(
     [MaxLength(240)] string Peer,
@@ -68,12 +78,12 @@ public sealed record LedgerReceived(
     [MaxLength(256)] string? Memo = null
 ) : IRequest<IReadOnlyList<Credit>>;
 
-/// <summary>Records money that this peer has paid to another one another way than over channels: this peer owes so much less.</summary>
-/// <param name="Peer">Its peer id.</param>
-/// <param name="Amount">How much.</param>
-/// <param name="Currency">The currency of amount.</param>
-/// <param name="Reference">Names the payment: the same one is not counted twice.</param>
-/// <param name="Memo">What for.</param>
+/// <summary>Records a payment that this peer made outside a payment channel. The payment reduces this peer's debt.</summary>
+/// <param name="Peer">The ID of the peer that was paid.</param>
+/// <param name="Amount">The amount paid.</param>
+/// <param name="Currency">The currency of the amount.</param>
+/// <param name="Reference">A unique reference for the payment. Payments with the same reference are counted only once.</param>
+/// <param name="Memo">A description of the payment.</param>
 [Method("ledger.paid")]
 public sealed record LedgerPaid(
     [MaxLength(240)] string Peer,
@@ -83,49 +93,51 @@ public sealed record LedgerPaid(
     [MaxLength(256)] string? Memo = null
 ) : IRequest<IReadOnlyList<Credit>>;
 
-/// <summary>What this peer has earned, by tool, buyer or day. What was given back is taken off.</summary>
-/// <param name="By">What it is summed by; days are those of UTC.</param>
-/// <param name="Since">Only from this time's day on; all unless given.</param>
-/// <param name="Limit">Most sums: the largest, or the newest days.</param>
+/// <summary>Returns this peer's income, net of refunds, grouped by tool, buyer or day.</summary>
+/// <param name="By">The field to group by. Days are in UTC.</param>
+/// <param name="Since">Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.</param>
+/// <param name="Limit">The maximum number of groups to return. The largest totals come first, or the most recent days when grouping by day.</param>
 [Method("ledger.income"), Repeatable]
 public sealed record LedgerIncome([AllowedValues("tool", "buyer", "day")] string By = "tool", DateTimeOffset? Since = null, [Range(1, 1000)] int Limit = 100)
     : IRequest<IReadOnlyList<Income>>;
 
-/// <summary>What was earned.</summary>
-/// <param name="Name">The tool, the buyer, or the day as 2026-12-31. Null: for no tool, or by a version that did not note which.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="Amount">How much.</param>
-/// <param name="Calls">For how many calls.</param>
+/// <summary>The total income for one tool, buyer or day.</summary>
+/// <param name="Name">
+/// The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by a version that did not store the tool.
+/// </param>
+/// <param name="Currency">The currency of the amount.</param>
+/// <param name="Amount">The amount earned, net of refunds.</param>
+/// <param name="Calls">The number of calls that earned the amount.</param>
 public sealed record Income(string? Name, string Currency, ExactNumber Amount, long Calls);
 
-/// <summary>What accounts hold.</summary>
-/// <param name="Balances">By account, then currency.</param>
-/// <param name="Next">The account to go on after; null: this is all.</param>
+/// <summary>A page of account balances.</summary>
+/// <param name="Balances">The balances, sorted by account and then by currency.</param>
+/// <param name="Next">The value of the after parameter for the next page, or null if this is the last page.</param>
 public sealed record AccountBalances(IReadOnlyList<AccountBalance> Balances, string? Next);
 
-/// <summary>What an account holds in one currency.</summary>
-/// <param name="Account">The account.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="Balance">Debits less credits.</param>
-/// <param name="Debits">All that was ever debited.</param>
-/// <param name="Credits">All that was ever credited.</param>
+/// <summary>The balance of an account in one currency.</summary>
+/// <param name="Account">The account name.</param>
+/// <param name="Currency">The currency of the amounts.</param>
+/// <param name="Balance">The total debits minus the total credits.</param>
+/// <param name="Debits">The sum of all debits to the account.</param>
+/// <param name="Credits">The sum of all credits to the account.</param>
 public sealed record AccountBalance(string Account, string Currency, ExactNumber Balance, ExactNumber Debits, ExactNumber Credits);
 
-/// <summary>Lines of an account.</summary>
-/// <param name="Account">The account.</param>
-/// <param name="Lines">Oldest first.</param>
-/// <param name="Next">The cursor to go on after; null: this is all.</param>
+/// <summary>A page of an account statement.</summary>
+/// <param name="Account">The account name.</param>
+/// <param name="Lines">The statement lines, oldest first.</param>
+/// <param name="Next">The value of the after parameter for the next page, or null if this is the last page.</param>
 public sealed record AccountStatement(string Account, IReadOnlyList<StatementLine> Lines, string? Next);
 
-/// <summary>A line of an account.</summary>
-/// <param name="Cursor">Its place among all lines.</param>
-/// <param name="EntryId">The journal's event.</param>
-/// <param name="Time">When it was journalled.</param>
-/// <param name="Kind">What moved the money, as "earned".</param>
-/// <param name="Memo">What for.</param>
-/// <param name="Amount">Debit (+) or credit (−).</param>
-/// <param name="Balance">The account's balance after it.</param>
-/// <param name="Currency">The currency of both.</param>
+/// <summary>A line of an account statement.</summary>
+/// <param name="Cursor">The position of the line among all ledger lines.</param>
+/// <param name="EntryId">The ID of the journal event that produced the line.</param>
+/// <param name="Time">The time at which the event was written to the journal.</param>
+/// <param name="Kind">The kind of transaction, such as "earned".</param>
+/// <param name="Memo">A description of the transaction.</param>
+/// <param name="Amount">The amount: positive for a debit, negative for a credit.</param>
+/// <param name="Balance">The account balance after this line.</param>
+/// <param name="Currency">The currency of the amount and the balance.</param>
 public sealed record StatementLine(
     string Cursor,
     string EntryId,
@@ -137,50 +149,50 @@ public sealed record StatementLine(
     string Currency
 );
 
-/// <summary>What an audit found.</summary>
-/// <param name="Ok">Whether nothing differs and nothing was skipped.</param>
-/// <param name="Events">Events of the journal that were read.</param>
-/// <param name="Entries">Entries that they gave.</param>
-/// <param name="Channels">Channels whose own books were compared.</param>
-/// <param name="Busy">Channels that paid meanwhile and were not compared.</param>
-/// <param name="Skipped">Events that this version does not know.</param>
-/// <param name="Differences">A sentence each.</param>
+/// <summary>The result of a ledger audit.</summary>
+/// <param name="Ok">Whether the audit found no differences and skipped no events.</param>
+/// <param name="Events">The number of journal events read.</param>
+/// <param name="Entries">The number of ledger entries derived from the events.</param>
+/// <param name="Channels">The number of channels whose state was compared with the ledger.</param>
+/// <param name="Busy">The number of channels that were not compared because they processed a payment during the audit.</param>
+/// <param name="Skipped">The journal events that were skipped because this version does not recognize them.</param>
+/// <param name="Differences">The differences found, one sentence each.</param>
 public sealed record Audit(bool Ok, long Events, long Entries, int Channels, int Busy, IReadOnlyList<SkippedEvents> Skipped, IReadOnlyList<string> Differences);
 
-/// <summary>Events of the journal that this version does not know.</summary>
-/// <param name="Manifest">Their kind, as the journal names it.</param>
-/// <param name="Count">How many.</param>
+/// <summary>The journal events of one type that this version does not recognize.</summary>
+/// <param name="Manifest">The event type (the manifest in the journal).</param>
+/// <param name="Count">The number of skipped events.</param>
 public sealed record SkippedEvents(string Manifest, long Count);
 
-/// <summary>Settlements.</summary>
-/// <param name="Own">This peer's, newest first.</param>
-/// <param name="Heard">Other peers', newest first. They change no balance.</param>
-/// <param name="Pairs">Each two peers that named each other.</param>
+/// <summary>The settlements of this peer and of other peers.</summary>
+/// <param name="Own">This peer's settlements, newest first.</param>
+/// <param name="Heard">The settlements received from other peers, newest first. These settlements do not affect any balance.</param>
+/// <param name="Pairs">A comparison for each pair of peers that list each other as counterparties.</param>
 public sealed record Settlements(IReadOnlyList<Settlement> Own, IReadOnlyList<Settlement> Heard, IReadOnlyList<SettlementPair> Pairs);
 
-/// <summary>A peer's settlement of a round.</summary>
-/// <param name="PeerId">Whose.</param>
-/// <param name="Round">The beginning of the round's period in UTC, as 20261123T075000Z.</param>
-/// <param name="Published">Whether the network has it.</param>
-/// <param name="Lines">By counterparty and currency.</param>
+/// <summary>A peer's settlement for one round.</summary>
+/// <param name="PeerId">The ID of the peer that issued the settlement.</param>
+/// <param name="Round">The round ID, which is the start of the round's period in UTC, such as 20261123T075000Z.</param>
+/// <param name="Published">Whether the settlement has been published to the network.</param>
+/// <param name="Lines">The settlement lines, one per counterparty and currency.</param>
 public sealed record Settlement(string PeerId, string Round, bool Published, IReadOnlyList<SettlementLine> Lines);
 
-/// <summary>What a counterparty and its peer owe each other out of one round.</summary>
-/// <param name="Counterparty">Its peer id.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="Net">What it came to owe (+) or to be owed (−) in the round.</param>
-/// <param name="Position">The same over all rounds up to this one.</param>
+/// <summary>The net debt between the issuer of a settlement and one counterparty.</summary>
+/// <param name="Counterparty">The peer ID of the counterparty.</param>
+/// <param name="Currency">The currency of the amounts.</param>
+/// <param name="Net">The net amount for this round: positive if the counterparty owes it, negative if the counterparty is owed it.</param>
+/// <param name="Position">The cumulative net amount over all rounds up to and including this round.</param>
 public sealed record SettlementLine(string Counterparty, string Currency, ExactNumber Net, ExactNumber Position);
 
-/// <summary>How the settlements of two peers say the same thing, or not.</summary>
-/// <param name="Round">The round.</param>
-/// <param name="PeerId">One.</param>
-/// <param name="Counterparty">The other.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="Net">What the one says that the other came to owe in the round.</param>
-/// <param name="CounterNet">What the other says; null: nothing.</param>
-/// <param name="Agree">Whether one is the negative of the other.</param>
-/// <param name="PositionsAgree">Whether that holds of their positions after the round.</param>
+/// <summary>A comparison of two peers' settlements with each other for one round.</summary>
+/// <param name="Round">The round ID.</param>
+/// <param name="PeerId">The ID of the first peer.</param>
+/// <param name="Counterparty">The ID of the second peer.</param>
+/// <param name="Currency">The currency of the amounts.</param>
+/// <param name="Net">The net amount that the counterparty owes for the round, as reported by the first peer.</param>
+/// <param name="CounterNet">The corresponding net amount reported by the counterparty, or null if it reported none.</param>
+/// <param name="Agree">Whether net and counterNet sum to zero.</param>
+/// <param name="PositionsAgree">Whether the two peers' cumulative positions after the round sum to zero.</param>
 public sealed record SettlementPair(
     string Round,
     string PeerId,
@@ -192,14 +204,14 @@ public sealed record SettlementPair(
     bool PositionsAgree
 );
 
-/// <summary>Credit on trust that a counterparty has.</summary>
-/// <param name="Counterparty">Who.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="Limit">The most that it may owe, net.</param>
-/// <param name="Used">What it owes beyond what this peer owes it.</param>
-/// <param name="Left">What it may still come to owe.</param>
-/// <param name="Promised">What of left is in the deposits of its open channels.</param>
-/// <param name="Position">What it owes (+) or is owed (−).</param>
+/// <summary>The credit that this peer extends to a counterparty in one currency.</summary>
+/// <param name="Counterparty">The peer ID of the counterparty.</param>
+/// <param name="Currency">The currency of the amounts.</param>
+/// <param name="Limit">The maximum net amount that the counterparty may owe.</param>
+/// <param name="Used">The credit in use: the counterparty's debt to this peer, minus this peer's debt to the counterparty. Never negative.</param>
+/// <param name="Left">The counterparty's remaining credit.</param>
+/// <param name="Promised">The part of the remaining credit that is allocated to deposits of the counterparty's open channels.</param>
+/// <param name="Position">The net position: positive if the counterparty owes this peer, negative if this peer owes the counterparty.</param>
 public sealed record Credit(
     string Counterparty,
     string Currency,

@@ -3,12 +3,12 @@ using System.ComponentModel.DataAnnotations;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Finds the tools, skills and agents that fit a task, over everything this peer knows: by their words, their spelling, and how they have
-/// served such tasks everywhere.
+/// Searches all tools, skills and agents known to this peer. Results are ranked by matching words, similar spelling, and outcomes reported across the network
+/// for similar tasks.
 /// </summary>
-/// <param name="Query">What is to be done, in words.</param>
-/// <param name="Types">"tool", "skill", "agent"; all unless given.</param>
-/// <param name="Limit">Most hits.</param>
+/// <param name="Query">A natural-language description of the task.</param>
+/// <param name="Types">The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.</param>
+/// <param name="Limit">The maximum number of results to return.</param>
 [Method("matrix.search"), Repeatable]
 public sealed record MatrixSearch(
     [MaxLength(2048)] string Query,
@@ -16,11 +16,11 @@ public sealed record MatrixSearch(
     [Range(1, 100)] int Limit = 10
 ) : IRequest<IReadOnlyList<Hit>>;
 
-/// <summary>Describes a skill or an agent of this peer to the network, so that it is found.</summary>
-/// <param name="Type">What it is; tools are registered with tool.register.</param>
-/// <param name="Name">1 to 128 of A–Z a–z 0–9 _ . -</param>
-/// <param name="Description">What it does or can, for agents.</param>
-/// <param name="Tags">Lower-case tags it is found by.</param>
+/// <summary>Publishes the description of a skill or agent of this peer, so that other peers can find it.</summary>
+/// <param name="Type">The capability type. To register a tool, use tool.register.</param>
+/// <param name="Name">The capability name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.</param>
+/// <param name="Description">A description of the capability, written for agents.</param>
+/// <param name="Tags">Lowercase tags for discovery.</param>
 [Method("matrix.register"), Repeatable]
 public sealed record MatrixRegister(
     [AllowedValues("skill", "agent")] string Type,
@@ -29,19 +29,20 @@ public sealed record MatrixRegister(
     [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Tags = null
 ) : IRequest<CapabilityName>;
 
-/// <summary>Withdraws a skill or an agent of this peer.</summary>
-/// <param name="Type">What it is.</param>
-/// <param name="Name">Its name.</param>
+/// <summary>Withdraws a skill or agent that this peer registered with matrix.register.</summary>
+/// <param name="Type">The capability type.</param>
+/// <param name="Name">The capability name.</param>
 [Method("matrix.unregister"), Repeatable]
 public sealed record MatrixUnregister([AllowedValues("skill", "agent")] string Type, [MaxLength(128)] string Name) : IRequest<CapabilityName>;
 
 /// <summary>
-/// Votes on what a search found; the vote goes to every peer and changes the ranking here and there. One on a capability of this peer counts here only.
+/// Votes on a search result. The vote is gossiped to all peers and affects their rankings as well as this peer's. A vote on one of this peer's own capabilities
+/// counts only on this peer.
 /// </summary>
-/// <param name="Vote">1: it was useful; -1: it was not.</param>
-/// <param name="Id">The capability, as matrix.search gives it; or give result.</param>
-/// <param name="Query">What was asked; not needed with a result of matrix.search.</param>
-/// <param name="Result">A whole result of matrix.search, in place of id and query; or one of tool.discover, in place of id.</param>
+/// <param name="Vote">The vote: 1 if the result was useful, or -1 if it was not.</param>
+/// <param name="Id">The capability ID, as returned by matrix.search. Pass either id or result.</param>
+/// <param name="Query">The search query. Not required if result comes from matrix.search.</param>
+/// <param name="Result">A complete search result. A result from matrix.search replaces id and query. A result from tool.discover replaces only id.</param>
 [Method("matrix.feedback")]
 public sealed record MatrixFeedback(
     [AllowedValues(1, -1)] int Vote,
@@ -50,22 +51,24 @@ public sealed record MatrixFeedback(
     JudgedResult? Result = null
 ) : IRequest<Feedback>;
 
-/// <summary>What a vote is about.</summary>
-/// <param name="Id">The capability.</param>
-/// <param name="Query">What was asked.</param>
+/// <summary>The search result that a vote applies to.</summary>
+/// <param name="Id">The capability ID.</param>
+/// <param name="Query">The search query that produced the result.</param>
 [TakesBack(typeof(Hit), typeof(Tool))]
 public sealed record JudgedResult([MaxLength(256)] string Id, [MaxLength(2048)] string? Query = null);
 
-/// <summary>A capability that fits a query.</summary>
-/// <param name="Id">PEER/NAME of what tool.invoke can run: tools and A2A agents. Of others PEER/TYPE/NAME.</param>
-/// <param name="Name">Its name at its provider.</param>
-/// <param name="Type">"tool", "skill" or "agent".</param>
-/// <param name="Score">How well it fits, 0 to 1.</param>
-/// <param name="Why">What speaks for it.</param>
-/// <param name="Description">What it does or can.</param>
-/// <param name="Tags">Tags.</param>
-/// <param name="Provider">The peer that has it.</param>
-/// <param name="Query">What was asked; matrix.feedback needs it.</param>
+/// <summary>A capability that matches a search query.</summary>
+/// <param name="Id">
+/// The capability ID. Tools and A2A agents, which tool.invoke can run, have the form PEER/NAME. Other capabilities have the form PEER/TYPE/NAME.
+/// </param>
+/// <param name="Name">The name under which the provider registered the capability.</param>
+/// <param name="Type">The capability type: "tool", "skill" or "agent".</param>
+/// <param name="Score">The relevance to the query, from 0 to 1.</param>
+/// <param name="Why">An explanation of why the capability matched.</param>
+/// <param name="Description">The description of the capability.</param>
+/// <param name="Tags">The tags of the capability.</param>
+/// <param name="Provider">The ID of the peer that provides the capability.</param>
+/// <param name="Query">The search query, which matrix.feedback requires.</param>
 public sealed record Hit(
     string Id,
     string Name,
@@ -78,10 +81,10 @@ public sealed record Hit(
     string Query
 );
 
-/// <summary>A skill or an agent that was registered or withdrawn.</summary>
-/// <param name="Id">PEER/TYPE/NAME.</param>
+/// <summary>Identifies a skill or agent that was registered or withdrawn.</summary>
+/// <param name="Id">The capability ID, in the form PEER/TYPE/NAME.</param>
 public sealed record CapabilityName(string Id);
 
-/// <summary>What a vote came to.</summary>
-/// <param name="Outcomes">Outcomes that this peer knows, this one included.</param>
+/// <summary>The result of a vote.</summary>
+/// <param name="Outcomes">The number of outcomes (votes and runs) that this peer has recorded for the capability, including this vote.</param>
 public sealed record Feedback(ulong Outcomes);

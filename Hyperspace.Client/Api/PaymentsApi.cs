@@ -5,13 +5,13 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Opens a channel to a payee: on trust within the credit that it gives, or in the escrow of a chain. One that is open already, as after a paid call, is
-/// given instead, with its deposit raised until the budget is free on it.
+/// Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a channel is already open, for
+/// example after a paid call, returns that channel and increases its deposit as needed to make the budget available.
 /// </summary>
-/// <param name="Payee">The payee's peer id.</param>
-/// <param name="Budget">What can be paid over it.</param>
+/// <param name="Payee">The payee's peer ID.</param>
+/// <param name="Budget">The amount to make available for payments over the channel.</param>
 /// <param name="Currency">The channel's currency.</param>
-/// <param name="Chain">EIP-155 id of a configured chain; without it the channel is on trust.</param>
+/// <param name="Chain">The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit.</param>
 [Method("micropayments.channel.open"), Repeatable]
 public sealed record MicropaymentsChannelOpen(
     [MaxLength(128)] string Payee,
@@ -20,12 +20,15 @@ public sealed record MicropaymentsChannelOpen(
     [Range(0, int.MaxValue)] int? Chain = null
 ) : IRequest<Channel>;
 
-/// <summary>Pays the payee over an open channel; taken and spent at once. With a session, only within its budget.</summary>
-/// <param name="ChannelId">0x and 64 hex digits, as micropayments.channel.list gives it.</param>
-/// <param name="Amount">What to pay, in the channel's currency.</param>
-/// <param name="Memo">What it is for.</param>
-/// <param name="RequestId">The same one is not charged again.</param>
-/// <param name="SessionId">The session whose budget pays; without one, nothing but the channel's deposit limits the payment.</param>
+/// <summary>
+/// Pays the payee over an open channel. The payment counts as spent as soon as the payee accepts it. If sessionId is set, the payment must fit within that
+/// session's budget.
+/// </summary>
+/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
+/// <param name="Amount">The amount to pay, in the channel's currency.</param>
+/// <param name="Memo">A description of the payment.</param>
+/// <param name="RequestId">The idempotency key. Requests with the same ID are charged only once. If omitted, an ID is generated.</param>
+/// <param name="SessionId">The ID of the session to charge. If omitted, only the channel's deposit limits the payment.</param>
 [Method("micropayments.channel.pay")]
 public sealed record MicropaymentsChannelPay(
     [MaxLength(66)] string ChannelId,
@@ -35,54 +38,56 @@ public sealed record MicropaymentsChannelPay(
     [MaxLength(128)] string? SessionId = null
 ) : IRequest<ChannelPayment>;
 
-/// <summary>Adds to an open channel's deposit.</summary>
-/// <param name="ChannelId">0x and 64 hex digits, as micropayments.channel.list gives it.</param>
-/// <param name="Amount">How much to add.</param>
+/// <summary>Increases the deposit of an open channel.</summary>
+/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
+/// <param name="Amount">The amount to add, in the channel's currency.</param>
 [Method("micropayments.channel.topUp")]
 public sealed record MicropaymentsChannelTopUp([MaxLength(66)] string ChannelId, decimal Amount) : IRequest<Channel>;
 
-/// <summary>Closes a channel: what was spent is settled, and the remainder comes back.</summary>
-/// <param name="ChannelId">0x and 64 hex digits, as micropayments.channel.list gives it.</param>
+/// <summary>Closes a channel. The spent amount is settled, and the rest of the deposit is refunded.</summary>
+/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
 [Method("micropayments.channel.close"), Repeatable]
 public sealed record MicropaymentsChannelClose([MaxLength(66)] string ChannelId) : IRequest<Channel>;
 
-/// <summary>Channels that this peer pays over or is paid over.</summary>
+/// <summary>Lists the channels in which this peer is the payer or the payee.</summary>
 [Method("micropayments.channel.list"), Repeatable]
 public sealed record MicropaymentsChannelList : IRequest<IReadOnlyList<Channel>>;
 
-/// <summary>One channel, of either side.</summary>
-/// <param name="ChannelId">0x and 64 hex digits, as micropayments.channel.list gives it.</param>
+/// <summary>Returns a channel in which this peer is the payer or the payee.</summary>
+/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
 [Method("micropayments.channel.get"), Repeatable]
 public sealed record MicropaymentsChannelGet([MaxLength(66)] string ChannelId) : IRequest<Channel>;
 
 /// <summary>
-/// Closes a channel on its chain and opens one to the same payee on another chain with what came back; goes on after a restart. The wallet
-/// needs that much on the other chain.
+/// Moves a channel to another chain. Closes the channel, then opens a channel to the same payee on the target chain with a deposit equal to the refund. The
+/// wallet must already hold that amount on the target chain. The transfer resumes after a restart.
 /// </summary>
-/// <param name="ChannelId">0x and 64 hex digits, as micropayments.channel.list gives it.</param>
-/// <param name="ToChain">EIP-155 id of a configured chain.</param>
+/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
+/// <param name="ToChain">The EIP-155 ID of the target chain, which must be configured.</param>
 [Method("micropayments.channel.transfer")]
 public sealed record MicropaymentsChannelTransfer([MaxLength(66)] string ChannelId, [Range(1, int.MaxValue)] int ToChain) : IRequest<ChannelTransfer>;
 
-/// <summary>How far the transfer of a channel is.</summary>
-/// <param name="ChannelId">0x and 64 hex digits, as micropayments.channel.list gives it.</param>
+/// <summary>Returns the status of a transfer started by micropayments.channel.transfer.</summary>
+/// <param name="ChannelId">The ID of the original channel (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
 [Method("micropayments.channel.transferred"), Repeatable]
 public sealed record MicropaymentsChannelTransferred([MaxLength(66)] string ChannelId) : IRequest<ChannelTransfer>;
 
 /// <summary>
-/// Sends an HTTP request and pays for it inside the session's budget when the server asks to be paid (402) by MPP evm/charge or x402 v2
-/// exact, on a configured chain, or by MPP stripe/charge with the configured card. No redirect is followed.
+/// Sends an HTTP request and, if the server responds with 402 Payment Required, pays from the session's budget. Supports MPP evm/charge and x402 v2 exact on a
+/// configured chain, and MPP stripe/charge with the configured card. Redirects are not followed.
 /// </summary>
-/// <param name="Url">https://…, or http://… on this machine; other http is not paid.</param>
-/// <param name="SessionId">The session that pays.</param>
-/// <param name="MaxPrice">Most that may be paid.</param>
+/// <param name="Url">The URL to request. Payments require an https:// URL, or an http:// URL on this machine.</param>
+/// <param name="SessionId">The ID of the session to charge.</param>
+/// <param name="MaxPrice">The maximum amount to pay.</param>
 /// <param name="Currency">The currency of maxPrice.</param>
 /// <param name="Method">The HTTP method.</param>
-/// <param name="Headers">Those of payments and connections are not the caller's.</param>
-/// <param name="Body">Text, or JSON that is sent as such.</param>
-/// <param name="IdempotencyKey">Names the call; made and returned unless given. After PAYMENT_PENDING the same call with the same key sends
-/// the same payment again and signs no other.</param>
-/// <param name="TimeoutMs">For each request.</param>
+/// <param name="Headers">The HTTP request headers. Payment and connection headers are reserved for the peer.</param>
+/// <param name="Body">The request body. A string is sent unchanged, and any other value is sent as JSON.</param>
+/// <param name="IdempotencyKey">
+/// The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the same key. The retry resends the same payment
+/// and never signs a new one.
+/// </param>
+/// <param name="TimeoutMs">The timeout for each HTTP request, in milliseconds.</param>
 [Method("micropayments.fetch")]
 public sealed record MicropaymentsFetch(
     [MaxLength(4096)] string Url,
@@ -97,16 +102,18 @@ public sealed record MicropaymentsFetch(
 ) : IRequest<Fetched>;
 
 /// <summary>
-/// Pays what a session owes to a server that asks for money by MPP (402), and gives the answer that was paid for: that of the session's last request that
-/// such a server did not serve, or that of url. It pays as micropayments.fetch does, on a configured chain or by card, and inside the session's budget.
+/// Pays a server that requires an MPP payment (HTTP 402), and returns the paid response. Requests url if set, and otherwise resends the session's last unpaid
+/// request. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget.
 /// </summary>
-/// <param name="SessionId">The session that pays.</param>
-/// <param name="Amount">What is owed: the server is paid what it asks for, and nothing if that is more.</param>
-/// <param name="Currency">The currency of amount. A USDC counts as a USD.</param>
-/// <param name="Url">What to pay for, with GET: https://…, or http://… on this machine. Without it, the session's last request that a server wanted to be
-/// paid for is sent again; it is remembered until the peer stops.</param>
-/// <param name="TimeoutMs">For each request.</param>
-/// <param name="IdempotencyKey">Repeated, it gives the same answer, and is not paid again.</param>
+/// <param name="SessionId">The ID of the session to charge.</param>
+/// <param name="Amount">The maximum amount to pay. The server is paid the price that it requests. If that price exceeds this amount, nothing is paid.</param>
+/// <param name="Currency">The currency of the amount. USD and USDC are treated as equal.</param>
+/// <param name="Url">
+/// The URL to request with GET: an https:// URL, or an http:// URL on this machine. If omitted, the session's last unpaid request is resent. That request is
+/// retained until the peer stops.
+/// </param>
+/// <param name="TimeoutMs">The timeout for each HTTP request, in milliseconds.</param>
+/// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same response and does not pay again.</param>
 [Method("bridge.settleMPP")]
 public sealed record BridgeSettleMpp(
     [MaxLength(128)] string SessionId,
@@ -117,27 +124,29 @@ public sealed record BridgeSettleMpp(
     [MaxLength(64), IdempotencyKey] string? IdempotencyKey = null
 ) : IRequest<Fetched>;
 
-/// <summary>A payment channel, from the side of this peer.</summary>
-/// <param name="Side">"payer" or "payee".</param>
-/// <param name="ChannelId">0x and 64 hex digits; null until its payee is known.</param>
-/// <param name="PeerId">The other side.</param>
-/// <param name="Deposit">What can be paid over it in all.</param>
-/// <param name="Accepted">What the payee has accepted.</param>
+/// <summary>A payment channel, as seen by this peer.</summary>
+/// <param name="Side">This peer's role in the channel: "payer" or "payee".</param>
+/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), or null until the payee is known.</param>
+/// <param name="PeerId">The ID of the other party.</param>
+/// <param name="Deposit">The total amount that can be paid over the channel.</param>
+/// <param name="Accepted">The cumulative amount that the payee has accepted.</param>
 /// <param name="Currency">The currency of all amounts.</param>
-/// <param name="Vouchers">How many payments.</param>
-/// <param name="Phase">"open"; "closing": its last amount is fixed; "closed": settled; "replaced": used up and another one has taken its
-/// place, close it to get the rest back.</param>
-/// <param name="OnChain">Whether the deposit lies in an escrow; else it is on trust.</param>
-/// <param name="ChainId">EIP-155 id of the chain.</param>
-/// <param name="CallRefunds">Prices of failed calls that were given back.</param>
-/// <param name="Settled">What the payee got for good; null before.</param>
-/// <param name="Refunded">What of the deposit went back; null before.</param>
-/// <param name="Signed">Of a payer: the most that it has signed for.</param>
-/// <param name="InFlight">Of a payer: whether a payment is under way.</param>
-/// <param name="Opening">Of a payer: whether the payee has not confirmed the channel yet.</param>
-/// <param name="ToppingUpTo">Of a payer: the deposit that the payee has not confirmed yet; null when it is not being topped up.</param>
-/// <param name="Spent">Of a payee: what of accepted is used.</param>
-/// <param name="Open">Of a payee: whether payments count.</param>
+/// <param name="Vouchers">The number of payments made over the channel.</param>
+/// <param name="Phase">
+/// The lifecycle phase: "open", "closing" (the final amount is fixed), "closed" (settled), or "replaced" (used up and superseded by a new channel). Close a
+/// replaced channel to recover the rest of its deposit.
+/// </param>
+/// <param name="OnChain">Whether the deposit is held in an on-chain escrow. If false, the channel is backed by credit.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="CallRefunds">The total amount refunded for failed calls.</param>
+/// <param name="Settled">The amount settled to the payee, or null before settlement.</param>
+/// <param name="Refunded">The part of the deposit that was returned to the payer, or null until the channel is closed.</param>
+/// <param name="Signed">The highest cumulative amount that the payer has signed. Present only on the payer side.</param>
+/// <param name="InFlight">Whether a payment is in flight. Present only on the payer side.</param>
+/// <param name="Opening">Whether the channel is awaiting confirmation by the payee. Present only on the payer side.</param>
+/// <param name="ToppingUpTo">The increased deposit that is awaiting confirmation by the payee. Present only on the payer side, during a top-up.</param>
+/// <param name="Spent">The part of the accepted amount that has been spent. Present only on the payee side.</param>
+/// <param name="Open">Whether the channel accepts payments. Present only on the payee side.</param>
 public sealed record Channel(
     [AllowedValues("payer", "payee")] string Side,
     string? ChannelId,
@@ -160,34 +169,36 @@ public sealed record Channel(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Open = null
 );
 
-/// <summary>What became of a payment by hand.</summary>
-/// <param name="ChannelId">The channel.</param>
-/// <param name="RequestId">Names the payment.</param>
-/// <param name="Outcome">"accepted"; or "unknown": repeat it with the same requestId.</param>
-/// <param name="Cost">What was paid.</param>
+/// <summary>The result of a manual payment over a channel.</summary>
+/// <param name="ChannelId">The channel ID.</param>
+/// <param name="RequestId">The request ID that identifies the payment.</param>
+/// <param name="Outcome">The outcome: "accepted" or "unknown". If the outcome is unknown, retry with the same requestId.</param>
+/// <param name="Cost">The amount paid.</param>
 public sealed record ChannelPayment(string ChannelId, string RequestId, string Outcome, decimal Cost);
 
-/// <summary>A channel on its way to another chain.</summary>
-/// <param name="ChannelId">The channel that is closed.</param>
-/// <param name="FromChain">Its chain.</param>
-/// <param name="ToChain">The other chain.</param>
-/// <param name="Step">"closing", "opening", "done" or "failed".</param>
-/// <param name="Moved">What came back, and is deposited again.</param>
-/// <param name="NewChannelId">The new channel.</param>
-/// <param name="Error">Why it failed; what came back is in the wallet.</param>
+/// <summary>The status of a channel transfer between chains.</summary>
+/// <param name="ChannelId">The ID of the original channel, which the transfer closes.</param>
+/// <param name="FromChain">The EIP-155 ID of the source chain.</param>
+/// <param name="ToChain">The EIP-155 ID of the target chain.</param>
+/// <param name="Step">The current step of the transfer: "closing", "opening", "done" or "failed".</param>
+/// <param name="Moved">The amount refunded from the original channel and deposited in the new channel.</param>
+/// <param name="NewChannelId">The ID of the new channel, or null until it is open.</param>
+/// <param name="Error">The reason that the transfer failed or is delayed. After a failure, any refunded amount remains in the wallet.</param>
 public sealed record ChannelTransfer(string ChannelId, ulong FromChain, ulong ToChain, string Step, decimal Moved, string? NewChannelId, string? Error);
 
-/// <summary>An HTTP answer, and what was paid for it.</summary>
-/// <param name="Status">The status code.</param>
-/// <param name="Headers">The headers.</param>
-/// <param name="Body">The body.</param>
-/// <param name="IsBase64">Whether the body is base64, since it is no text.</param>
-/// <param name="IsCut">Whether the body was longer.</param>
-/// <param name="Payment">"none"; "paid"; "refused": the payment was refused, and stays set aside until it ends; "pending": the server says
-/// that it could not settle yet.</param>
-/// <param name="Receipt">What was paid.</param>
-/// <param name="IdempotencyKey">Names the call.</param>
-/// <param name="DurationMs">How long it took.</param>
+/// <summary>An HTTP response and the payment made for it.</summary>
+/// <param name="Status">The HTTP status code.</param>
+/// <param name="Headers">The response headers, keyed by lowercase name.</param>
+/// <param name="Body">The response body.</param>
+/// <param name="IsBase64">Whether the body is base64-encoded because it is binary.</param>
+/// <param name="IsCut">Whether the body was truncated.</param>
+/// <param name="Payment">
+/// The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment, and the amount stays
+/// reserved until the authorization expires. "pending": the server has not been able to settle the payment yet.
+/// </param>
+/// <param name="Receipt">The payment details, or null if the request was free.</param>
+/// <param name="IdempotencyKey">The idempotency key of the call.</param>
+/// <param name="DurationMs">The duration of the call, in milliseconds.</param>
 public sealed record Fetched(
     int Status,
     IReadOnlyDictionary<string, string> Headers,
@@ -200,15 +211,15 @@ public sealed record Fetched(
     double DurationMs
 );
 
-/// <summary>A payment on a chain, or by card.</summary>
-/// <param name="Wire">"mpp" or "x402"; "stripe": by card, over MPP.</param>
-/// <param name="ChainId">EIP-155 id; 0 by card.</param>
-/// <param name="Payee">The payee's address; by card what names the seller at Stripe.</param>
-/// <param name="Amount">How much.</param>
-/// <param name="Currency">Of what.</param>
-/// <param name="Nonce">The authorization's nonce; by card a hash of the server's challenge.</param>
-/// <param name="ValidBefore">When the authorization ends.</param>
-/// <param name="Reference">What the server named, as a transaction or Stripe's PaymentIntent.</param>
+/// <summary>The details of an on-chain or card payment for an HTTP request.</summary>
+/// <param name="Wire">The payment protocol: "mpp", "x402", or "stripe" for a card payment over MPP.</param>
+/// <param name="ChainId">The EIP-155 chain ID, or 0 for a card payment.</param>
+/// <param name="Payee">The payee's address, or the seller's Stripe identifier for a card payment.</param>
+/// <param name="Amount">The amount of the payment.</param>
+/// <param name="Currency">The currency of the amount.</param>
+/// <param name="Nonce">The nonce of the authorization, or a hash of the server's challenge for a card payment.</param>
+/// <param name="ValidBefore">The time at which the authorization expires.</param>
+/// <param name="Reference">The server's reference for the payment, such as a transaction hash or a Stripe PaymentIntent ID.</param>
 public sealed record FetchReceipt(
     string Wire,
     ulong ChainId,

@@ -4,87 +4,92 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Describes every method of this API: an OpenRPC document with JSON Schemas.</summary>
+/// <summary>Returns an OpenRPC document that describes every method of this API, including JSON Schemas.</summary>
 [Method("rpc.discover"), Repeatable]
 public sealed record RpcDiscover : IRequest<JsonElement>;
 
-/// <summary>Who this peer is.</summary>
+/// <summary>Returns this peer's identity, addresses and runtime statistics.</summary>
 [Method("node.info"), Repeatable]
 public sealed record NodeInfo : IRequest<PeerInfo>;
 
-/// <summary>How this peer does, part by part; GET /healthz tells the same without a token.</summary>
+/// <summary>Returns the health of this peer and each of its components. GET /healthz returns the same information without authentication.</summary>
 [Method("node.health"), Repeatable]
 public sealed record NodeHealth : IRequest<Health>;
 
 /// <summary>
-/// What keeps this peer from working as it should, and what to do about it. It looks now: at the disk, clock, bootstrap peers, NAT, MCP servers and
-/// chains, for up to five seconds.
+/// Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and chains. Takes up to five
+/// seconds.
 /// </summary>
 [Method("node.diagnose"), Repeatable]
 public sealed record NodeDiagnose : IRequest<Diagnosis>;
 
-/// <summary>Connected peers.</summary>
+/// <summary>Lists the connected peers.</summary>
 [Method("node.peers"), Repeatable]
 public sealed record NodePeers : IRequest<IReadOnlyList<ConnectedPeer>>;
 
-/// <summary>Connected peers in short, as often as you like: it asks none of them, and has the latency that was measured last.</summary>
+/// <summary>
+/// Lists a summary of each connected peer. Returns cached latencies without waiting for any peer, so this method is suitable for frequent polling.
+/// </summary>
 [Method("node.neighbours"), Repeatable]
 public sealed record NodeNeighbours : IRequest<IReadOnlyList<Neighbour>>;
 
 /// <summary>
-/// What has happened at this peer lately. Over /ws, or in an answer by lines, notifications node.events follow with what happens from now on, until the
-/// connection ends; a client that reads slowly gets the latest and how many were left out.
+/// Returns recent events on this peer. Over /ws or in an NDJSON response, later events follow as node.events notifications until the connection closes. A slow
+/// client receives the latest events and the number of dropped events.
 /// </summary>
 [Method("node.watch"), Repeatable]
 public sealed record NodeWatch : IRequest<PeerEvents>;
 
-/// <summary>Dials a peer.</summary>
-/// <param name="Multiaddr">As /ip4/127.0.0.1/tcp/4001/p2p/12D3KooW…</param>
+/// <summary>Connects to a peer.</summary>
+/// <param name="Multiaddr">The peer's multiaddr, such as /ip4/127.0.0.1/tcp/4001/p2p/12D3KooW….</param>
 [Method("node.connect"), Repeatable]
 public sealed record NodeConnect([MaxLength(1024)] string Multiaddr) : IRequest<DialledPeer>;
 
-/// <summary>Stops the peer in order; what runs is cancelled, and goes on or is settled after the next start.</summary>
+/// <summary>Stops the peer gracefully. Running operations are canceled, and are resumed or settled after the next start.</summary>
 [Method("node.stop"), Repeatable]
 public sealed record NodeStop : IRequest<StoppingPeer>;
 
-/// <summary>A peer that stops.</summary>
-/// <param name="PeerId">Who it is.</param>
+/// <summary>Confirms that the peer is shutting down.</summary>
+/// <param name="PeerId">The ID of the peer.</param>
 public sealed record StoppingPeer(string PeerId);
 
-/// <summary>Publishes bytes on a topic.</summary>
-/// <param name="Topic">The topic.</param>
-/// <param name="Data">At most 1 MiB.</param>
+/// <summary>Publishes a message to a gossip topic.</summary>
+/// <param name="Topic">The topic name.</param>
+/// <param name="Data">The message payload, base64-encoded in JSON. The maximum size is 1 MiB.</param>
 [Method("gossip.publish")]
 public sealed record GossipPublish([Length(1, 256)] string Topic, [MaxLength(1024 * 1024)] byte[] Data) : IRequest<PublishedMessage>;
 
 /// <summary>
-/// Over /ws: notifications gossip.message {topic, from, data} until gossip.unsubscribe; closing the socket ends all of its subscriptions.
-/// Subscribing twice is as once; a socket has at most 256 topics. In an answer by lines the subscription lasts as long as its connection.
+/// Subscribes to a gossip topic. Over /ws, messages arrive as gossip.message notifications until you call gossip.unsubscribe or close the socket. In an NDJSON
+/// response, the subscription lasts until the connection closes. Subscribing to the same topic again has no effect. A socket can subscribe to at most 256
+/// topics.
 /// </summary>
-/// <param name="Topic">The topic.</param>
+/// <param name="Topic">The topic name.</param>
 [Method("gossip.subscribe"), Repeatable]
 public sealed record GossipSubscribe([Length(1, 256)] string Topic) : IRequest<Subscription>;
 
-/// <summary>Over /ws: ends a subscription of this socket.</summary>
-/// <param name="Topic">The topic.</param>
+/// <summary>Unsubscribes the current WebSocket (/ws) from a gossip topic.</summary>
+/// <param name="Topic">The topic name.</param>
 [Method("gossip.unsubscribe"), Repeatable]
 public sealed record GossipUnsubscribe([Length(1, 256)] string Topic) : IRequest<EndedSubscription>;
 
-/// <summary>How a peer stands with this one: as a provider, and what its experience weighs.</summary>
-/// <param name="PeerId">Whom it is about.</param>
+/// <summary>Returns a peer's reputation as a provider, and the weight that this peer gives to its shared experience.</summary>
+/// <param name="PeerId">The ID of the peer to look up.</param>
 [Method("reputation.get"), Repeatable]
 public sealed record ReputationGet([MaxLength(128)] string PeerId) : IRequest<PeerReputation>;
 
-/// <summary>Why a peer stands as it does.</summary>
-/// <param name="PeerId">Whom it is about.</param>
+/// <summary>Returns a peer's reputation together with the evidence behind it.</summary>
+/// <param name="PeerId">The ID of the peer to look up.</param>
 [Method("reputation.explain"), Repeatable]
 public sealed record ReputationExplain([MaxLength(128)] string PeerId) : IRequest<PeerReputation>;
 
-/// <summary>Says what a peer's service was worth; give exactly one of peerId, sessionId and requestId. With a payment's receipt it is gossiped, too.</summary>
-/// <param name="Value">-1 (bad) to 1 (good).</param>
-/// <param name="PeerId">The peer.</param>
-/// <param name="SessionId">A session: whoever was paid in it.</param>
-/// <param name="RequestId">A paid call: its receipt's requestId.</param>
+/// <summary>
+/// Rates a peer's service. Pass exactly one of peerId, sessionId and requestId. If a payment receipt exists, the rating is also gossiped to other peers.
+/// </summary>
+/// <param name="Value">The rating. Negative values are bad, and positive values are good.</param>
+/// <param name="PeerId">The ID of the peer to rate.</param>
+/// <param name="SessionId">The ID of a session. Rates every peer that was paid in the session.</param>
+/// <param name="RequestId">The requestId from the receipt of a paid call. Rates the provider of the call.</param>
 [Method("reputation.rate")]
 public sealed record ReputationRate(
     [Range(-1.0, 1.0)] double Value,
@@ -93,21 +98,21 @@ public sealed record ReputationRate(
     [MaxLength(128)] string? RequestId = null
 ) : IRequest<RatedPeers>;
 
-/// <summary>What a peer is.</summary>
-/// <param name="PeerId">Its libp2p peer id.</param>
-/// <param name="WalletAddress">Its wallet's address on EVM chains.</param>
-/// <param name="Secp256k1">The library that signs for the wallet.</param>
-/// <param name="Listen">Multiaddrs that it listens on.</param>
-/// <param name="AgentVersion">Program and version, as other peers see it.</param>
-/// <param name="Profile">"full", "light" or "relay".</param>
-/// <param name="UptimeSeconds">Since its start.</param>
-/// <param name="ConnectedPeers">How many.</param>
-/// <param name="Topics">Topics that it follows.</param>
-/// <param name="DhtPeers">Peers in its routing table.</param>
-/// <param name="Gossip">Messages since its start.</param>
-/// <param name="MemoryBytes">Memory of the process.</param>
-/// <param name="ProcessId">The process, for the operating system.</param>
-/// <param name="Underway">What it does that takes long, as a first index of documents.</param>
+/// <summary>A peer's identity and runtime statistics.</summary>
+/// <param name="PeerId">The libp2p peer ID.</param>
+/// <param name="WalletAddress">The address of the peer's wallet on EVM chains.</param>
+/// <param name="Secp256k1">The secp256k1 library that creates the wallet's signatures.</param>
+/// <param name="Listen">The multiaddrs that the peer listens on.</param>
+/// <param name="AgentVersion">The program name and version reported to other peers.</param>
+/// <param name="Profile">The peer's profile: "full", "light" or "relay".</param>
+/// <param name="UptimeSeconds">The time since the peer started, in seconds.</param>
+/// <param name="ConnectedPeers">The number of connected peers.</param>
+/// <param name="Topics">The gossip topics that the peer subscribes to.</param>
+/// <param name="DhtPeers">The number of peers in the DHT routing table.</param>
+/// <param name="Gossip">The gossip counters since the peer started.</param>
+/// <param name="MemoryBytes">The memory usage of the process, in bytes.</param>
+/// <param name="ProcessId">The operating system's process ID.</param>
+/// <param name="Underway">The long-running operations in progress, such as the initial indexing of documents.</param>
 public sealed record PeerInfo(
     string PeerId,
     string WalletAddress,
@@ -125,83 +130,89 @@ public sealed record PeerInfo(
     IReadOnlyList<LongWork> Underway
 );
 
-/// <summary>Something that takes long, and how far it is.</summary>
-/// <param name="What">What is done.</param>
-/// <param name="Done">How much of it is done.</param>
-/// <param name="Total">How much there is, as far as that is known; 0: nobody counts.</param>
-/// <param name="Said">The last words of the program that does it.</param>
-/// <param name="Seconds">Since it began.</param>
+/// <summary>The progress of a long-running operation.</summary>
+/// <param name="What">A description of the operation.</param>
+/// <param name="Done">The number of work items completed.</param>
+/// <param name="Total">The total number of work items known so far, or 0 if the operation does not count them.</param>
+/// <param name="Said">The latest output of the program that performs the operation.</param>
+/// <param name="Seconds">The time since the operation started, in seconds.</param>
 public sealed record LongWork(string What, long Done, long Total, string? Said, double Seconds);
 
-/// <summary>Gossip since a peer's start.</summary>
-/// <param name="Published">Own messages.</param>
-/// <param name="Delivered">Messages of others, each once.</param>
-/// <param name="Duplicates">Messages that came again.</param>
-/// <param name="Rejected">Messages that were invalid.</param>
-/// <param name="BytesIn">Received.</param>
-/// <param name="BytesOut">Sent.</param>
+/// <summary>Gossip counters since the peer started.</summary>
+/// <param name="Published">The number of messages that this peer published.</param>
+/// <param name="Delivered">The number of unique messages received from other peers.</param>
+/// <param name="Duplicates">The number of duplicate messages received.</param>
+/// <param name="Rejected">The number of messages rejected as invalid.</param>
+/// <param name="BytesIn">The number of bytes received.</param>
+/// <param name="BytesOut">The number of bytes sent.</param>
 public sealed record GossipCounters(long Published, long Delivered, long Duplicates, long Rejected, long BytesIn, long BytesOut);
 
-/// <summary>How a peer does.</summary>
-/// <param name="Status">As its worst part: "ok", "degraded" or "down"; "starting" before its parts are there.</param>
-/// <param name="Parts">Each part.</param>
+/// <summary>The health of a peer.</summary>
+/// <param name="Status">
+/// The status of the least healthy component: "ok", "degraded" or "down". The status is "starting" until the components have started.
+/// </param>
+/// <param name="Parts">The health of each component, keyed by name.</param>
 public sealed record Health(
     string Status,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyDictionary<string, PartHealth>? Parts = null
 );
 
-/// <summary>How a part of a peer does.</summary>
-/// <param name="Status">"ok", "degraded" or "down".</param>
-/// <param name="Reason">Why, unless it is ok.</param>
+/// <summary>The health of one component of a peer.</summary>
+/// <param name="Status">The component's status: "ok", "degraded" or "down".</param>
+/// <param name="Reason">The reason that the component is unhealthy. Omitted if the status is "ok".</param>
 public sealed record PartHealth(string Status, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason = null);
 
-/// <summary>What was found out about a peer.</summary>
-/// <param name="Checked">What was looked at.</param>
-/// <param name="Findings">What is not as it should be, the worst first; none when all is well.</param>
+/// <summary>The result of running diagnostics on a peer.</summary>
+/// <param name="Checked">The checks that were run.</param>
+/// <param name="Findings">The problems found, most severe first. Empty if all checks passed.</param>
 public sealed record Diagnosis(IReadOnlyList<string> Checked, IReadOnlyList<Finding> Findings);
 
-/// <summary>Something that is not as it should be.</summary>
-/// <param name="Part">Which check found it: "clock", "bootstrap", "disk", ….</param>
-/// <param name="Severity">"broken": something does not work; "warning": something will not, or works less well.</param>
-/// <param name="Problem">What is wrong, in a sentence.</param>
-/// <param name="Remedy">What to do, in a sentence.</param>
+/// <summary>A problem found by a diagnostic check.</summary>
+/// <param name="Part">The check that found the problem, such as "clock", "bootstrap" or "disk".</param>
+/// <param name="Severity">The severity: "broken" if a feature does not work, or "warning" if a feature is degraded or is expected to fail.</param>
+/// <param name="Problem">A sentence that describes the problem.</param>
+/// <param name="Remedy">A sentence that describes how to fix the problem.</param>
 public sealed record Finding(string Part, string Severity, string Problem, string Remedy);
 
 /// <summary>A connected peer.</summary>
-/// <param name="PeerId">Its id.</param>
-/// <param name="Addresses">Its multiaddrs.</param>
-/// <param name="LatencyMs">A ping's way there and back; null: it did not answer.</param>
-/// <param name="Protocols">libp2p protocols that it speaks.</param>
-/// <param name="AgentVersion">Its program and version.</param>
+/// <param name="PeerId">The peer ID.</param>
+/// <param name="Addresses">The peer's multiaddrs.</param>
+/// <param name="LatencyMs">The ping round-trip time in milliseconds, or null if the peer did not respond.</param>
+/// <param name="Protocols">The libp2p protocols that the peer supports.</param>
+/// <param name="AgentVersion">The peer's program name and version.</param>
 public sealed record ConnectedPeer(string PeerId, IReadOnlyList<string> Addresses, double? LatencyMs, IReadOnlyList<string> Protocols, string? AgentVersion);
 
-/// <summary>A connected peer, in short.</summary>
-/// <param name="PeerId">Its id.</param>
-/// <param name="LatencyMs">A ping's way there and back, at most a minute ago as a rule; null: it is not known yet.</param>
-/// <param name="Reputation">As a provider, 0 to 1; 0.5 while nothing is known.</param>
-/// <param name="Distrusted">Whether it was found to publish false outcomes, so that nothing of it counts.</param>
-/// <param name="AgentVersion">Its program and version.</param>
+/// <summary>A summary of a connected peer.</summary>
+/// <param name="PeerId">The peer ID.</param>
+/// <param name="LatencyMs">
+/// The last ping round-trip time in milliseconds, or null if not yet measured. The measurement is usually less than a minute old.
+/// </param>
+/// <param name="Reputation">The peer's reputation as a provider, from 0 to 1. An unknown peer has a reputation of 0.5.</param>
+/// <param name="Distrusted">Whether the peer was caught publishing false outcomes. All records from a distrusted peer are ignored.</param>
+/// <param name="AgentVersion">The peer's program name and version.</param>
 public sealed record Neighbour(string PeerId, double? LatencyMs, double Reputation, bool Distrusted, string? AgentVersion);
 
-/// <summary>Things that happened at a peer.</summary>
-/// <param name="Events">The latest, in order.</param>
-/// <param name="LeftOut">How many sales and calls before them are left out, since there were too many.</param>
+/// <summary>A batch of events that occurred on this peer.</summary>
+/// <param name="Events">The latest events, in chronological order.</param>
+/// <param name="LeftOut">The number of earlier sale and call events that were dropped because there were too many.</param>
 [Notification("node.events")]
 public sealed record PeerEvents(IReadOnlyList<PeerEvent> Events, long LeftOut);
 
-/// <summary>Something that happened at a peer.</summary>
-/// <param name="Number">Grows by one with each.</param>
-/// <param name="At">When.</param>
-/// <param name="Kind">"sale": a tool of this peer was run for somebody else; "call": an agent of this peer did something in a session; "connected" and
-/// "disconnected": another peer came or went.</param>
-/// <param name="Name">The tool, or what was done; empty for peers.</param>
-/// <param name="PeerId">The other side; null: none, or it is not known.</param>
-/// <param name="SessionId">Of a call: its session.</param>
-/// <param name="Amount">What was earned or paid.</param>
-/// <param name="Currency">The currency of amount; null for peers.</param>
-/// <param name="Ok">Whether it did what was asked.</param>
-/// <param name="DurationMs">How long it took.</param>
-/// <param name="Error">Why it failed.</param>
+/// <summary>An event that occurred on this peer.</summary>
+/// <param name="Number">The sequence number, which increases by one with each event.</param>
+/// <param name="At">The time of the event.</param>
+/// <param name="Kind">
+/// The event type. "sale": this peer ran a tool for another party. "call": an agent of this peer performed an operation in a session. "connected" and
+/// "disconnected": another peer connected or disconnected.
+/// </param>
+/// <param name="Name">The name of the tool or operation. Empty for connection events.</param>
+/// <param name="PeerId">The ID of the other party, or null if there is none or it is unknown.</param>
+/// <param name="SessionId">The session ID of a call event, or null for other events.</param>
+/// <param name="Amount">The amount earned or paid.</param>
+/// <param name="Currency">The currency of the amount, or null for connection events.</param>
+/// <param name="Ok">Whether the operation succeeded.</param>
+/// <param name="DurationMs">The duration of the operation, in milliseconds.</param>
+/// <param name="Error">The error message, if the operation failed.</param>
 public sealed record PeerEvent(
     long Number,
     DateTimeOffset At,
@@ -216,29 +227,29 @@ public sealed record PeerEvent(
     string? Error
 );
 
-/// <summary>A peer that was dialled.</summary>
-/// <param name="PeerId">Its id.</param>
+/// <summary>The result of connecting to a peer.</summary>
+/// <param name="PeerId">The ID of the connected peer.</param>
 public sealed record DialledPeer(string PeerId);
 
-/// <summary>A message that was published.</summary>
-/// <param name="MessageId">Its id, base64.</param>
+/// <summary>The result of publishing a gossip message.</summary>
+/// <param name="MessageId">The message ID, base64-encoded.</param>
 public sealed record PublishedMessage(string MessageId);
 
-/// <summary>A subscription.</summary>
-/// <param name="Topic">The topic.</param>
+/// <summary>Confirms a subscription to a gossip topic.</summary>
+/// <param name="Topic">The topic name.</param>
 public sealed record Subscription(string Topic);
 
-/// <summary>A subscription that has ended.</summary>
-/// <param name="Topic">The topic.</param>
-/// <param name="Unsubscribed">False when there was none.</param>
+/// <summary>The result of unsubscribing from a gossip topic.</summary>
+/// <param name="Topic">The topic name.</param>
+/// <param name="Unsubscribed">Whether a subscription existed and was removed.</param>
 public sealed record EndedSubscription(string Topic, bool Unsubscribed);
 
-/// <summary>How a peer stands with this one.</summary>
-/// <param name="PeerId">The peer.</param>
-/// <param name="Reputation">As a provider, 0 to 1; 0.5 while nothing is known.</param>
-/// <param name="Weight">What its experience counts, 0 to 1.</param>
-/// <param name="Quarantined">Whether nothing of it counts.</param>
-/// <param name="Reasons">Of reputation.explain: why.</param>
+/// <summary>This peer's assessment of another peer.</summary>
+/// <param name="PeerId">The ID of the assessed peer.</param>
+/// <param name="Reputation">The peer's reputation as a provider, from 0 to 1. An unknown peer has a reputation of 0.5.</param>
+/// <param name="Weight">The weight given to the experience that the peer shares, from 0 to 1.</param>
+/// <param name="Quarantined">Whether the peer is quarantined. Experience from a quarantined peer is not counted.</param>
+/// <param name="Reasons">The evidence behind the assessment. Returned only by reputation.explain.</param>
 public sealed record PeerReputation(
     string PeerId,
     double Reputation,
@@ -247,21 +258,21 @@ public sealed record PeerReputation(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<ReputationReason>? Reasons = null
 );
 
-/// <summary>Something that speaks for or against a peer.</summary>
-/// <param name="Kind">What.</param>
-/// <param name="For">How much speaks for it.</param>
-/// <param name="Against">How much speaks against it.</param>
-/// <param name="Text">In a sentence.</param>
+/// <summary>One category of evidence for or against a peer.</summary>
+/// <param name="Kind">The category: "replay", "consensus", "calls", "ratings", "caught" or "quarantine".</param>
+/// <param name="For">The amount of evidence in favor of the peer.</param>
+/// <param name="Against">The amount of evidence against the peer.</param>
+/// <param name="Text">A sentence that summarizes the evidence.</param>
 public sealed record ReputationReason(string Kind, double For, double Against, string Text);
 
-/// <summary>Who was rated.</summary>
-/// <param name="Peers">Peer ids.</param>
-/// <param name="Gossiped">How many ratings were gossiped.</param>
+/// <summary>The result of rating one or more peers.</summary>
+/// <param name="Peers">The IDs of the rated peers.</param>
+/// <param name="Gossiped">The number of ratings that were gossiped.</param>
 public sealed record RatedPeers(IReadOnlyList<string> Peers, int Gossiped);
 
-/// <summary>A message on a topic.</summary>
-/// <param name="Topic">The topic.</param>
-/// <param name="From">The peer that published it.</param>
-/// <param name="Data">What it published.</param>
+/// <summary>A message received on a subscribed gossip topic.</summary>
+/// <param name="Topic">The topic name.</param>
+/// <param name="From">The ID of the peer that published the message.</param>
+/// <param name="Data">The message payload, base64-encoded in JSON.</param>
 [Notification("gossip.message")]
 public sealed record GossipMessage(string Topic, string? From, byte[] Data);

@@ -5,18 +5,20 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Has a task done by others: by the best free worker of its type, or step by step as a plan says. It is answered when the task has ended, unless wait is
-/// false; over the WebSocket recursive.progress tells of it meanwhile. It never costs more than its budget, with all its parts.
+/// Delegates a task to the best available worker for its type, or executes a plan step by step. Returns when the task ends, unless wait is false. Over the
+/// WebSocket, recursive.progress notifications report progress during the wait. The total cost, including subtasks, never exceeds the budget.
 /// </summary>
-/// <param name="Task">What is to be done: a text, or data.</param>
-/// <param name="TaskType">Who can do it, as research. Without it, and without a plan, the agent whose description fits best is asked.</param>
-/// <param name="Plan">The steps that it is made of.</param>
-/// <param name="SessionId">The session that pays. Without one the task has the budget that you give here.</param>
-/// <param name="Budget">The most that it may cost. What is left in the session unless given; it is set aside there until the task has ended.</param>
-/// <param name="TimeoutMs">For all of it.</param>
-/// <param name="Wait">False: answered at once; recursive.get tells how it goes.</param>
-/// <param name="Share">Whether the run is recorded, and peers learn from it. Only tasks with a type are.</param>
-/// <param name="IdempotencyKey">Repeated, it is the same task, and is neither done nor paid again.</param>
+/// <param name="Task">The task, as a string or structured data.</param>
+/// <param name="TaskType">
+/// The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the best-matching description is used.
+/// </param>
+/// <param name="Plan">The plan that divides the task into steps.</param>
+/// <param name="SessionId">The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.</param>
+/// <param name="Budget">The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends.</param>
+/// <param name="TimeoutMs">The timeout for the whole task, in milliseconds.</param>
+/// <param name="Wait">Whether to wait for the task to end. If false, the call returns immediately, and you can poll recursive.get for the status.</param>
+/// <param name="Share">Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded.</param>
+/// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.</param>
 [Method("recursive.run")]
 public sealed record RecursiveRun(
     [MaxLength(262_144)] JsonElement Task,
@@ -31,41 +33,43 @@ public sealed record RecursiveRun(
 ) : IRequest<TaskResult>;
 
 /// <summary>
-/// Has your model (hyperspace start --planner) plan a task with the workers that are known. Nothing is begun or paid: look at the plan, and give it to
-/// recursive.run.
+/// Creates a plan for a task from the known workers, using the model configured with hyperspace start --planner. Nothing is executed or paid. Review the plan,
+/// then pass it to recursive.run.
 /// </summary>
-/// <param name="Task">What is to be done: a text, or data.</param>
+/// <param name="Task">The task, as a string or structured data.</param>
 [Method("recursive.plan"), Repeatable]
 public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task) : IRequest<TaskPlan>;
 
-/// <summary>A task as it is now.</summary>
-/// <param name="TaskId">Its id.</param>
-/// <param name="Wait">True: answered when it has ended.</param>
+/// <summary>Returns the current state of a task.</summary>
+/// <param name="TaskId">The task ID.</param>
+/// <param name="Wait">Whether to wait for the task to end before returning.</param>
 [Method("recursive.get"), Repeatable]
 public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = false) : IRequest<TaskResult>;
 
-/// <summary>This peer's tasks, the newest first.</summary>
-/// <param name="SessionId">Only of this session.</param>
-/// <param name="Before">The id of the last task of the page before.</param>
-/// <param name="Limit">Most tasks.</param>
+/// <summary>Lists this peer's tasks, newest first.</summary>
+/// <param name="SessionId">Returns only tasks from this session.</param>
+/// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
+/// <param name="Limit">The maximum number of tasks to return.</param>
 [Method("recursive.list"), Repeatable]
 public sealed record RecursiveList([MaxLength(128)] string? SessionId = null, [MaxLength(64)] string? Before = null, [Range(1, 1000)] int Limit = 100)
     : IRequest<IReadOnlyList<ListedTask>>;
 
-/// <summary>Calls a task off with all its parts. What was paid stays paid; one that has ended stays as it is.</summary>
-/// <param name="TaskId">Its id.</param>
+/// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
+/// <param name="TaskId">The task ID.</param>
 [Method("recursive.cancel"), Repeatable]
 public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<TaskResult>;
 
 /// <summary>
-/// You do tasks of a type from now on, for any peer, while this WebSocket is open. Each comes as a notification recursive.task; answer it with
-/// recursive.complete or recursive.fail. When you lose the connection, serve again within a minute: you get your tasks again.
+/// Registers the caller as a worker for a task type while this WebSocket is open. Any peer can send tasks. Each task arrives as a recursive.task notification.
+/// Respond with recursive.complete or recursive.fail. If the connection drops, call this method again within one minute to receive your unfinished tasks again.
 /// </summary>
-/// <param name="TaskType">1 to 64 of a-z 0-9 . _ -, as research.</param>
-/// <param name="Description">What you do, for other agents.</param>
-/// <param name="Price">Of one task; 0: it is free. Without it a new task type is free, and one that has a price here is refused.</param>
-/// <param name="Currency">The currency of price.</param>
-/// <param name="AtOnce">How many tasks you do at once.</param>
+/// <param name="TaskType">The task type, such as "research": 1 to 64 lowercase letters, digits, dots, underscores or hyphens.</param>
+/// <param name="Description">A description of the work that you offer, written for other agents.</param>
+/// <param name="Price">
+/// The price per task, or 0 for free tasks. If omitted, a new task type is free, and the request is rejected if the task type already has a price on this peer.
+/// </param>
+/// <param name="Currency">The currency of the price.</param>
+/// <param name="AtOnce">The maximum number of tasks that you work on concurrently.</param>
 [Method("recursive.serve"), Repeatable]
 public sealed record RecursiveServe(
     [MaxLength(64)] string TaskType,
@@ -75,39 +79,41 @@ public sealed record RecursiveServe(
     [Range(1, 100)] int AtOnce = 1
 ) : IRequest<ServedTaskType>;
 
-/// <summary>Says how a task goes that you do.</summary>
-/// <param name="TaskId">What recursive.task gave.</param>
-/// <param name="Progress">A sentence.</param>
+/// <summary>Reports progress on a task assigned to you.</summary>
+/// <param name="TaskId">The task ID from the recursive.task notification.</param>
+/// <param name="Progress">A one-sentence progress message.</param>
 [Method("recursive.progress"), Repeatable]
 public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Progress) : IRequest<NotedTask>;
 
-/// <summary>Hands over what came of a task that you did.</summary>
-/// <param name="TaskId">What recursive.task gave.</param>
-/// <param name="Output">A text, or data.</param>
+/// <summary>Submits the result of a task assigned to you.</summary>
+/// <param name="TaskId">The task ID from the recursive.task notification.</param>
+/// <param name="Output">The result, as a string or structured data.</param>
 [Method("recursive.complete")]
 public sealed record RecursiveComplete([MaxLength(64)] string TaskId, [MaxLength(524_288)] JsonElement Output) : IRequest<NotedTask>;
 
-/// <summary>Says that you could not do a task. What was paid for it is given back.</summary>
-/// <param name="TaskId">What recursive.task gave.</param>
-/// <param name="Error">Why not.</param>
+/// <summary>Reports that a task assigned to you has failed. The payment for the task is refunded.</summary>
+/// <param name="TaskId">The task ID from the recursive.task notification.</param>
+/// <param name="Error">The reason for the failure.</param>
 [Method("recursive.fail")]
 public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error) : IRequest<NotedTask>;
 
-/// <summary>What a task is made of. Steps that wait for none of each other are done at once.</summary>
-/// <param name="Steps">The steps.</param>
+/// <summary>A plan that divides a task into steps. Independent steps run concurrently.</summary>
+/// <param name="Steps">The steps of the plan.</param>
 public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
 
-/// <summary>One step of a plan. Exactly one of taskType, tool and plan says who does it.</summary>
-/// <param name="Id">Its name in the plan, as find.</param>
-/// <param name="TaskType">A worker of this type does it.</param>
-/// <param name="Tool">This tool does it: its id, or the name of one on the network.</param>
-/// <param name="Plan">It has steps of its own; {"$from": "step.plan"} takes those that another step gave.</param>
-/// <param name="Input">What it gets. {"$from": "find.output.title"} stands for what an earlier step gave, {"$from": "input"} for the task. The task itself
-/// unless given.</param>
-/// <param name="After">Ids of steps that must be done before; those that its input takes something from are so anyway.</param>
-/// <param name="Budget">The most that it may cost.</param>
-/// <param name="Tries">How many workers may fail at it.</param>
-/// <param name="Output">JSON Schema that its output must fit; else another worker tries.</param>
+/// <summary>A step of a plan. Set exactly one of taskType, tool and plan.</summary>
+/// <param name="Id">The step's ID within the plan, such as "find".</param>
+/// <param name="TaskType">The task type of the worker that executes the step.</param>
+/// <param name="Tool">The tool that executes the step: a tool ID, or the name of a tool on the network.</param>
+/// <param name="Plan">A nested plan that executes the step. Use {"$from": "step.plan"} to run a plan produced by another step.</param>
+/// <param name="Input">
+/// The input of the step. Use {"$from": "find.output.title"} to refer to the output of an earlier step, and {"$from": "input"} to refer to the task's input.
+/// Defaults to the task's input.
+/// </param>
+/// <param name="After">The IDs of the steps that must complete first. Steps that the input refers to are included automatically.</param>
+/// <param name="Budget">The maximum cost of the step.</param>
+/// <param name="Tries">The maximum number of workers to try before the step fails.</param>
+/// <param name="Output">A JSON Schema that the step's output must match. If the output does not match, another worker is tried.</param>
 public sealed record TaskStep(
     [MaxLength(64)] string Id,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] string? TaskType = null,
@@ -120,16 +126,18 @@ public sealed record TaskStep(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Output = null
 );
 
-/// <summary>A task, and what it has come to.</summary>
-/// <param name="TaskId">Its id.</param>
-/// <param name="Status">How far it is.</param>
-/// <param name="Output">What it gave: what its last step gave, or an object with those of all last steps. Of one that failed, what was done of it.</param>
-/// <param name="Error">Why it failed: a code and a sentence.</param>
-/// <param name="Budget">The most that it may cost.</param>
-/// <param name="Spent">What it has cost, with all its parts.</param>
-/// <param name="StartedAt">When it began.</param>
-/// <param name="EndedAt">When it ended.</param>
-/// <param name="Steps">Its steps.</param>
+/// <summary>The status and result of a task.</summary>
+/// <param name="TaskId">The task ID.</param>
+/// <param name="Status">The status of the task.</param>
+/// <param name="Output">
+/// The output of the final step, or an object with the outputs of all final steps if there are several. For a failed task, the partial output.
+/// </param>
+/// <param name="Error">The error code and message, if the task failed.</param>
+/// <param name="Budget">The maximum total cost of the task.</param>
+/// <param name="Spent">The amount spent so far, including subtasks.</param>
+/// <param name="StartedAt">The time at which the task started.</param>
+/// <param name="EndedAt">The time at which the task ended, or null if it is still running.</param>
+/// <param name="Steps">The status and result of each step.</param>
 public sealed record TaskResult(
     string TaskId,
     [AllowedValues("working", "completed", "failed", "canceled")] string Status,
@@ -142,17 +150,17 @@ public sealed record TaskResult(
     IReadOnlyList<TaskStepResult> Steps
 );
 
-/// <summary>A step, and what it has come to.</summary>
-/// <param name="Id">Its id in the plan; task when there is none.</param>
-/// <param name="Status">How far it is.</param>
-/// <param name="Work">The task type or tool that it asks for.</param>
-/// <param name="Worker">The id of the tool that does it.</param>
-/// <param name="Attempts">How many workers were asked.</param>
-/// <param name="Cost">What it cost.</param>
-/// <param name="Output">What it gave.</param>
-/// <param name="Error">Why it failed.</param>
-/// <param name="Progress">What its worker said last.</param>
-/// <param name="TaskId">The task that a plan of its own is.</param>
+/// <summary>The status and result of one step of a task.</summary>
+/// <param name="Id">The step's ID within the plan, or "task" if the task has no plan.</param>
+/// <param name="Status">The status of the step.</param>
+/// <param name="Work">The task type or tool that the step requires.</param>
+/// <param name="Worker">The ID of the tool that executes the step, or null until a worker is chosen.</param>
+/// <param name="Attempts">The number of workers tried.</param>
+/// <param name="Cost">The cost of the step, including failed attempts.</param>
+/// <param name="Output">The output of the step.</param>
+/// <param name="Error">The error code and message, if the step failed.</param>
+/// <param name="Progress">The worker's latest progress message.</param>
+/// <param name="TaskId">The ID of the subtask that runs the step's nested plan, if any.</param>
 public sealed record TaskStepResult(
     string Id,
     [AllowedValues("waiting", "working", "completed", "failed", "canceled")] string Status,
@@ -166,13 +174,13 @@ public sealed record TaskStepResult(
     string? TaskId
 );
 
-/// <summary>A task in a list.</summary>
-/// <param name="TaskId">Its id.</param>
-/// <param name="Status">How far it is.</param>
-/// <param name="TaskType">Its type.</param>
-/// <param name="SessionId">The session that pays.</param>
-/// <param name="StartedAt">When it began.</param>
-/// <param name="EndedAt">When it ended.</param>
+/// <summary>A summary of a task, as returned by recursive.list.</summary>
+/// <param name="TaskId">The task ID.</param>
+/// <param name="Status">The status of the task.</param>
+/// <param name="TaskType">The task type, if any.</param>
+/// <param name="SessionId">The ID of the session that pays for the task, if any.</param>
+/// <param name="StartedAt">The time at which the task started.</param>
+/// <param name="EndedAt">The time at which the task ended, or null if it is still running.</param>
 public sealed record ListedTask(
     string TaskId,
     [AllowedValues("working", "completed", "failed", "canceled")] string Status,
@@ -182,31 +190,31 @@ public sealed record ListedTask(
     DateTimeOffset? EndedAt
 );
 
-/// <summary>You serve a task type.</summary>
-/// <param name="TaskType">The type.</param>
-/// <param name="ToolId">The tool by which other peers reach you.</param>
+/// <summary>Confirms that the caller is registered as a worker.</summary>
+/// <param name="TaskType">The task type that the worker serves.</param>
+/// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
 public sealed record ServedTaskType(string TaskType, string ToolId);
 
-/// <summary>It is noted.</summary>
-/// <param name="TaskId">The task.</param>
+/// <summary>Acknowledges a worker's progress report, result or failure.</summary>
+/// <param name="TaskId">The task ID.</param>
 public sealed record NotedTask(string TaskId);
 
-/// <summary>A task for you.</summary>
-/// <param name="TaskId">Names it in your answers.</param>
-/// <param name="TaskType">Its type.</param>
-/// <param name="Task">What is to be done.</param>
-/// <param name="Data">Its data.</param>
-/// <param name="SessionId">A session with what you are paid for the task as its budget: run tools and further tasks in it.</param>
-/// <param name="Traceparent">The trace that the task belongs to (W3C Trace Context), if there is one: hand it on with your calls.</param>
+/// <summary>A task assigned to you as a worker.</summary>
+/// <param name="TaskId">The task ID. Pass it to recursive.progress, recursive.complete and recursive.fail.</param>
+/// <param name="TaskType">The task type.</param>
+/// <param name="Task">The description of the task.</param>
+/// <param name="Data">The task's structured data, if any.</param>
+/// <param name="SessionId">The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks.</param>
+/// <param name="Traceparent">The task's W3C Trace Context traceparent, if any. Propagate it with your calls.</param>
 [Notification("recursive.task")]
 public sealed record AssignedTask(string TaskId, string TaskType, string Task, JsonElement? Data, string SessionId, string? Traceparent);
 
-/// <summary>Nobody waits for a task of yours any more.</summary>
-/// <param name="TaskId">What recursive.task gave.</param>
+/// <summary>Notifies a worker that the caller is no longer waiting for an assigned task.</summary>
+/// <param name="TaskId">The task ID from the recursive.task notification.</param>
 [Notification("recursive.cancelled")]
 public sealed record CancelledTask(string TaskId);
 
-/// <summary>A task that you wait for has come further.</summary>
-/// <param name="Task">The task as it is now.</param>
+/// <summary>A progress update for a task that you are waiting for.</summary>
+/// <param name="Task">The current state of the task.</param>
 [Notification("recursive.progress")]
 public sealed record TaskProgress(TaskResult Task);

@@ -3,11 +3,11 @@ using System.Text.Json;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Begins a session with a budget.</summary>
-/// <param name="Budget">What the session may spend in all.</param>
-/// <param name="AgentId">Whose session it is.</param>
-/// <param name="Context">Free JSON that comes back with the session.</param>
-/// <param name="IdempotencyKey">Repeated with the same terms, it gives the session that it began.</param>
+/// <summary>Starts a session with a budget.</summary>
+/// <param name="Budget">The total budget of the session.</param>
+/// <param name="AgentId">The ID of the agent that owns the session.</param>
+/// <param name="Context">Arbitrary JSON to store and return with the session.</param>
+/// <param name="IdempotencyKey">The idempotency key. A retry with the same key and parameters returns the existing session.</param>
 [Method("state.begin")]
 public sealed record StateBegin(
     BudgetTerms Budget,
@@ -16,45 +16,45 @@ public sealed record StateBegin(
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null
 ) : IRequest<Session>;
 
-/// <summary>What a session may spend.</summary>
-/// <param name="Max">The most, in all.</param>
-/// <param name="Currency">The currency of the whole session.</param>
+/// <summary>The spending limit of a session.</summary>
+/// <param name="Max">The maximum total amount that the session may spend.</param>
+/// <param name="Currency">The currency of all amounts in the session.</param>
 [TakesBack(typeof(Budget))]
 public sealed record BudgetTerms(decimal Max, [CurrencyCode] string Currency = "USDC");
 
-/// <summary>A session with its trace.</summary>
-/// <param name="SessionId">The session's id.</param>
+/// <summary>Returns a session, including its trace.</summary>
+/// <param name="SessionId">The session ID.</param>
 [Method("state.get"), Repeatable]
 public sealed record StateGet([MaxLength(128)] string SessionId) : IRequest<Session>;
 
-/// <summary>Sessions, the newest first.</summary>
-/// <param name="Limit">Most sessions.</param>
+/// <summary>Lists sessions, newest first.</summary>
+/// <param name="Limit">The maximum number of sessions to return.</param>
 [Method("state.list"), Repeatable]
 public sealed record StateList([Range(1, 100)] int Limit = 20) : IRequest<IReadOnlyList<ListedSession>>;
 
-/// <summary>Ends a session; again is the same.</summary>
-/// <param name="SessionId">The session's id.</param>
-/// <param name="Result">What came of it.</param>
+/// <summary>Ends a session. Ending a session that has already ended has no effect.</summary>
+/// <param name="SessionId">The session ID.</param>
+/// <param name="Result">The result to store with the session, as arbitrary JSON.</param>
 [Method("state.end"), Repeatable]
 public sealed record StateEnd([MaxLength(128)] string SessionId, JsonElement? Result = null) : IRequest<Session>;
 
-/// <summary>Would an operation of that cost be allowed now? Sets nothing aside.</summary>
-/// <param name="SessionId">The session's id.</param>
-/// <param name="Operation">What is to be done, as inference.request.</param>
-/// <param name="EstimatedCost">What it may cost, in the session's currency.</param>
+/// <summary>Checks whether a session currently allows an operation with the given cost. No budget is reserved.</summary>
+/// <param name="SessionId">The session ID.</param>
+/// <param name="Operation">The name of the operation, such as inference.request.</param>
+/// <param name="EstimatedCost">The estimated cost of the operation, in the session's currency.</param>
 [Method("guard.check"), Repeatable]
 public sealed record GuardCheck([MaxLength(128)] string SessionId, [MaxLength(256)] string Operation, decimal EstimatedCost) : IRequest<GuardVerdict>;
 
-/// <summary>A session: what an agent does within one budget.</summary>
-/// <param name="Id">Names it.</param>
-/// <param name="AgentId">Whose it is.</param>
-/// <param name="Status">"active" or "ended".</param>
-/// <param name="Budget">What it may spend, and has spent.</param>
-/// <param name="StartedAt">When it began.</param>
-/// <param name="EndedAt">When it ended.</param>
-/// <param name="Context">What state.begin was given.</param>
-/// <param name="Result">What state.end was given.</param>
-/// <param name="Trace">What was done in it, in order.</param>
+/// <summary>A session, which groups an agent's operations under one budget.</summary>
+/// <param name="Id">The session ID.</param>
+/// <param name="AgentId">The ID of the agent that owns the session, if specified.</param>
+/// <param name="Status">The status of the session: "active" or "ended".</param>
+/// <param name="Budget">The session's spending limit and usage.</param>
+/// <param name="StartedAt">The time at which the session started.</param>
+/// <param name="EndedAt">The time at which the session ended, or null if it is active.</param>
+/// <param name="Context">The context that was passed to state.begin.</param>
+/// <param name="Result">The result that was passed to state.end.</param>
+/// <param name="Trace">The operations performed in the session, in order.</param>
 public sealed record Session(
     string Id,
     string? AgentId,
@@ -67,14 +67,14 @@ public sealed record Session(
     IReadOnlyList<TraceStep> Trace
 );
 
-/// <summary>A session in a list.</summary>
-/// <param name="Id">Names it.</param>
-/// <param name="AgentId">Whose it is.</param>
-/// <param name="Status">"active" or "ended".</param>
-/// <param name="Budget">What it may spend, and has spent.</param>
-/// <param name="StartedAt">When it began.</param>
-/// <param name="EndedAt">When it ended.</param>
-/// <param name="Steps">How much was done in it.</param>
+/// <summary>A summary of a session, as returned by state.list.</summary>
+/// <param name="Id">The session ID.</param>
+/// <param name="AgentId">The ID of the agent that owns the session, if specified.</param>
+/// <param name="Status">The status of the session: "active" or "ended".</param>
+/// <param name="Budget">The session's spending limit and usage.</param>
+/// <param name="StartedAt">The time at which the session started.</param>
+/// <param name="EndedAt">The time at which the session ended, or null if it is active.</param>
+/// <param name="Steps">The number of steps in the session's trace.</param>
 public sealed record ListedSession(
     string Id,
     string? AgentId,
@@ -85,25 +85,25 @@ public sealed record ListedSession(
     int Steps
 );
 
-/// <summary>What a session may spend, and has spent.</summary>
-/// <param name="Max">The most, in all.</param>
-/// <param name="Spent">What it has cost.</param>
-/// <param name="Reserved">What running calls may still cost.</param>
-/// <param name="Remaining">What is left for others.</param>
-/// <param name="Currency">The currency of all of these.</param>
+/// <summary>The spending limit and usage of a session.</summary>
+/// <param name="Max">The maximum total amount that the session may spend.</param>
+/// <param name="Spent">The amount spent so far.</param>
+/// <param name="Reserved">The amount reserved for calls in flight.</param>
+/// <param name="Remaining">The amount available for new calls: max minus spent and reserved.</param>
+/// <param name="Currency">The currency of all amounts in the budget.</param>
 public sealed record Budget(decimal Max, decimal Spent, decimal Reserved, decimal Remaining, string Currency);
 
-/// <summary>Something that was done in a session.</summary>
-/// <param name="Index">Its place in the trace, from 0.</param>
-/// <param name="Kind">"tool", "payment" and the like.</param>
-/// <param name="Name">The tool's id, or what was done.</param>
-/// <param name="StartedAt">When it began.</param>
-/// <param name="DurationMs">How long it took.</param>
-/// <param name="Cost">What it cost, in the session's currency.</param>
-/// <param name="Ok">Whether it did what was asked.</param>
-/// <param name="Error">Why not.</param>
-/// <param name="Input">What was asked.</param>
-/// <param name="Output">What came out.</param>
+/// <summary>An operation recorded in a session's trace.</summary>
+/// <param name="Index">The zero-based position of the step in the trace.</param>
+/// <param name="Kind">The kind of operation, such as "tool" or "payment".</param>
+/// <param name="Name">The tool ID or the name of the operation.</param>
+/// <param name="StartedAt">The time at which the operation started.</param>
+/// <param name="DurationMs">The duration of the operation, in milliseconds.</param>
+/// <param name="Cost">The cost of the operation, in the session's currency.</param>
+/// <param name="Ok">Whether the operation succeeded.</param>
+/// <param name="Error">The error code and message, if the operation failed.</param>
+/// <param name="Input">The input of the operation.</param>
+/// <param name="Output">The output of the operation.</param>
 public sealed record TraceStep(
     int Index,
     string Kind,
@@ -117,9 +117,9 @@ public sealed record TraceStep(
     JsonElement? Output
 );
 
-/// <summary>Whether an operation would be allowed.</summary>
-/// <param name="Allowed">Whether it would.</param>
-/// <param name="Code">Why not, as a code.</param>
-/// <param name="Reason">Why not, as a sentence.</param>
-/// <param name="Remaining">What is left of the budget.</param>
+/// <summary>The result of checking whether a session allows an operation.</summary>
+/// <param name="Allowed">Whether the operation would be allowed.</param>
+/// <param name="Code">The error code, if the operation would be rejected.</param>
+/// <param name="Reason">The error message, if the operation would be rejected.</param>
+/// <param name="Remaining">The session's remaining budget.</param>
 public sealed record GuardVerdict(bool Allowed, string? Code, string? Reason, decimal Remaining);

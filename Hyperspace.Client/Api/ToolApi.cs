@@ -4,15 +4,20 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Offers a tool to the network.</summary>
-/// <param name="Name">1 to 128 of A–Z a–z 0–9 _ . -</param>
-/// <param name="Description">What it does, for agents.</param>
-/// <param name="InputSchema">JSON Schema of its parameters.</param>
-/// <param name="Provider">What carries it out.</param>
-/// <param name="Capabilities">Lower-case tags it is found by.</param>
-/// <param name="Price">Per call, or per perTokens tokens; 0: it is free. Without it a new tool is free, and one that has a price is not replaced.</param>
+/// <summary>Registers a tool on this peer and offers it to the network. Replaces any tool with the same name.</summary>
+/// <param name="Name">The tool name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.</param>
+/// <param name="Description">A description of the tool, written for agents.</param>
+/// <param name="InputSchema">The JSON Schema of the tool's parameters.</param>
+/// <param name="Provider">The backend that executes the tool.</param>
+/// <param name="Capabilities">Lowercase tags for discovery.</param>
+/// <param name="Price">
+/// The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool. If omitted, a new tool is free, and a request to replace a paid
+/// tool is rejected.
+/// </param>
 /// <param name="Currency">The currency of the price.</param>
-/// <param name="PerTokens">The tool streams, and so many tokens cost the price; 0: it answers in one piece.</param>
+/// <param name="PerTokens">
+/// The number of tokens that the price covers. A positive value registers a streaming tool, and 0 registers a tool that returns a single result.
+/// </param>
 [Method("tool.register"), Repeatable]
 public sealed record ToolRegister(
     [MaxLength(128)] string Name,
@@ -25,14 +30,15 @@ public sealed record ToolRegister(
     [Range(0, 1_000_000)] int PerTokens = 0
 ) : IRequest<ToolName>;
 
-/// <summary>What carries out a tool: a program that answers HTTP, or one that is built in.</summary>
-/// <param name="Type">"http" needs a url, "builtin" a tool.</param>
-/// <param name="Url">Of http: where the parameters are posted.</param>
-/// <param name="Headers">Of http: headers of each request.</param>
-/// <param name="Tool">Of builtin: "docs-search", "docs-read", "fetch-page", "web-research", "table-query" or "code-review".</param>
-/// <param name="Folder">Of docs-search, docs-read and table-query: the folder whose files others may read. Of code-review: as well, if they may
-/// name files.</param>
-/// <param name="AllowPrivate">Of fetch-page and code-review: whether it reads pages of private networks, too.</param>
+/// <summary>The backend that executes a tool: an HTTP service or a built-in tool.</summary>
+/// <param name="Type">The backend type: "http" (requires url) or "builtin" (requires tool).</param>
+/// <param name="Url">The URL to which the tool's parameters are posted. Applies to the "http" type.</param>
+/// <param name="Headers">HTTP headers to send with every request. Applies to the "http" type.</param>
+/// <param name="Tool">The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "table-query" or "code-review".</param>
+/// <param name="Folder">
+/// The folder whose files callers may read through docs-search, docs-read or table-query. For code-review, set a folder to let callers refer to files.
+/// </param>
+/// <param name="AllowPrivate">Whether the tool may also fetch pages from private networks. Applies to fetch-page and code-review.</param>
 public sealed record ToolProvider(
     [MaxLength(32)] string Type,
     [MaxLength(4096)] string? Url = null,
@@ -42,35 +48,39 @@ public sealed record ToolProvider(
     bool? AllowPrivate = null
 );
 
-/// <summary>Withdraws a tool of this peer.</summary>
-/// <param name="Name">The tool's name, or its id.</param>
+/// <summary>Unregisters a tool of this peer and withdraws it from the network.</summary>
+/// <param name="Name">The tool's name or ID.</param>
 [Method("tool.unregister"), Repeatable]
 public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<ToolName>;
 
 /// <summary>
-/// Changes what a tool of this peer costs, and nothing else of it. Who calls it at a price that was agreed before is refused with PRICE_CHANGED, and
-/// pays nothing.
+/// Changes the price of a tool of this peer, leaving the rest of its definition unchanged. A call that relies on a previously agreed lower price fails with
+/// PRICE_CHANGED, and nothing is paid.
 /// </summary>
-/// <param name="Name">The tool's name, or its id.</param>
-/// <param name="Price">Per call, or per perTokens tokens; 0: it is free.</param>
-/// <param name="Currency">The currency of the price; as before unless given.</param>
+/// <param name="Name">The tool's name or ID.</param>
+/// <param name="Price">The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool.</param>
+/// <param name="Currency">The currency of the price. Defaults to the tool's current currency.</param>
 [Method("tool.price"), Repeatable]
 public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [CurrencyCode] string? Currency = null) : IRequest<ToolName>;
 
-/// <summary>The tools that this peer offers.</summary>
+/// <summary>Lists the tools that this peer offers.</summary>
 [Method("tool.list"), Repeatable]
 public sealed record ToolList : IRequest<IReadOnlyList<Tool>>;
 
-/// <summary>Finds tools: local registry, then DHT, then gossip.</summary>
-/// <param name="Query">What is to be done, in words.</param>
-/// <param name="Capabilities">Tags, of which a tool needs one; more of them rank it higher.</param>
-/// <param name="MinReputation">Least reputation of the provider; peers that nothing speaks against pass.</param>
-/// <param name="MaxPrice">The most that a call may cost.</param>
+/// <summary>Searches for tools in three tiers: the local registry, then the DHT, then gossip.</summary>
+/// <param name="Query">A natural-language description of the task.</param>
+/// <param name="Capabilities">The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.</param>
+/// <param name="MinReputation">The minimum reputation of the provider. Providers with no negative evidence always pass this filter.</param>
+/// <param name="MaxPrice">The maximum price per call.</param>
 /// <param name="Currency">The currency of maxPrice.</param>
-/// <param name="MinScore">Tools below it are no answer: a score says how much of the query a tool speaks of, or how well it has served such queries.</param>
-/// <param name="Limit">Most tools.</param>
-/// <param name="TimeoutMs">For all tiers together.</param>
-/// <param name="Explain">Give the tools with the reason why there are none, and how many each tier brought.</param>
+/// <param name="MinScore">
+/// The minimum relevance score. The score measures how much of the query a tool matches, or how well the tool has served similar queries.
+/// </param>
+/// <param name="Limit">The maximum number of tools to return.</param>
+/// <param name="TimeoutMs">The total timeout for all tiers, in milliseconds.</param>
+/// <param name="Explain">
+/// Whether to return a Discovery object instead of an array. The object adds the number of tools found in each tier, and the reason for an empty result.
+/// </param>
 [Method("tool.discover"), Repeatable]
 public sealed record ToolDiscover(
     [MaxLength(2048)] string? Query = null,
@@ -85,19 +95,23 @@ public sealed record ToolDiscover(
 ) : IRequest<Either<IReadOnlyList<Tool>, Discovery>>;
 
 /// <summary>
-/// Runs a tool, here or at its provider, inside the session's budget. It pays what this peer last showed (tool.discover) or paid for the tool, or
-/// less; more only with maxPrice: else the call ends with PRICE_CHANGED, or PAYMENT_REQUIRED if no price was shown, and nothing is paid.
+/// Calls a local or remote tool and charges the session's budget. Without maxPrice, the call pays at most the price that tool.discover last returned or that
+/// this peer last paid for the tool. The call fails with PRICE_CHANGED if the price is higher, or with PAYMENT_REQUIRED if no price was quoted. In both cases,
+/// nothing is paid.
 /// </summary>
-/// <param name="ToolId">As tool.discover gives it.</param>
-/// <param name="SessionId">The session that pays.</param>
-/// <param name="Params">What the tool's inputSchema asks for; {} unless given.</param>
-/// <param name="MaxPrice">The most that the call may cost, in the session's currency.</param>
-/// <param name="IdempotencyKey">Names the call within its session, in 1 to 256 characters. Repeated with the same tool and params, it gives
-/// the same answer, also after a restart of this peer, and is neither run nor paid again. ALREADY_SERVED: its answer is not kept any
-/// more.</param>
-/// <param name="TimeoutMs">How long the call may take.</param>
-/// <param name="Folder">Full path of the folder whose files this peer's own tools may read in this call, and in which relative names begin; the
-/// peer's open folders unless given. Other peers never learn it.</param>
+/// <param name="ToolId">The tool ID, as returned by tool.discover.</param>
+/// <param name="SessionId">The ID of the session to charge.</param>
+/// <param name="Params">The tool's parameters, which must match its inputSchema. Defaults to {}.</param>
+/// <param name="MaxPrice">The maximum price of the call, in the session's currency.</param>
+/// <param name="IdempotencyKey">
+/// An idempotency key of 1 to 256 characters, unique within the session. A retry with the same key, tool and params returns the same result without running or
+/// paying again, even after this peer restarts. If the result is no longer stored, the retry fails with ALREADY_SERVED.
+/// </param>
+/// <param name="TimeoutMs">The timeout for the call, in milliseconds.</param>
+/// <param name="Folder">
+/// The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the
+/// peer's open folders. The path is never sent to other peers.
+/// </param>
 [Method("tool.invoke")]
 public sealed record ToolInvoke(
     [MaxLength(256)] string ToolId,
@@ -110,20 +124,20 @@ public sealed record ToolInvoke(
 ) : IRequest<ToolResult>;
 
 /// <summary>
-/// Runs a tool that streams, here or at its provider, and pays by the token ahead of what comes, inside the session's budget. Over /ws, or in
-/// an answer by lines, the tokens come as notifications tool.tokens {streamId, texts, total, cost}; else they are gathered into content, up to 1 MiB.
-/// A client that reads too slowly ends its stream.
+/// Calls a local or remote streaming tool, and prepays for tokens from the session's budget as the stream proceeds. Over /ws or in an NDJSON response, tokens
+/// arrive as tool.tokens notifications with the fields streamId, texts, total and cost. Otherwise, up to 1 MiB of tokens is collected in the content field of
+/// the result. The stream is aborted if the client reads too slowly.
 /// </summary>
-/// <param name="ToolId">As tool.discover gives it.</param>
-/// <param name="SessionId">The session that pays.</param>
-/// <param name="MaxCost">What the stream may cost; set aside until it ends.</param>
-/// <param name="Params">What the tool's inputSchema asks for; {} unless given.</param>
-/// <param name="MaxPrice">The most that perTokens tokens may cost; without it the price is limited as tool.invoke's.</param>
-/// <param name="PerTokens">Goes with maxPrice; tool.discover tells the tool's.</param>
-/// <param name="StreamId">Comes back with the notifications.</param>
-/// <param name="TokensAhead">Tokens paid ahead of what has come. It is what a provider could keep without delivering.</param>
-/// <param name="TokensPerVoucher">Tokens for which a voucher is signed; half of tokensAhead unless given, and at most all of them.</param>
-/// <param name="TimeoutMs">For the whole stream.</param>
+/// <param name="ToolId">The tool ID, as returned by tool.discover.</param>
+/// <param name="SessionId">The ID of the session to charge.</param>
+/// <param name="MaxCost">The maximum total cost of the stream. The amount is reserved until the stream ends.</param>
+/// <param name="Params">The tool's parameters, which must match its inputSchema. Defaults to {}.</param>
+/// <param name="MaxPrice">The maximum price per perTokens tokens. If omitted, the same price limit applies as for tool.invoke.</param>
+/// <param name="PerTokens">The number of tokens that maxPrice covers. tool.discover returns the tool's own perTokens value.</param>
+/// <param name="StreamId">A caller-chosen ID that is included in each tool.tokens notification.</param>
+/// <param name="TokensAhead">The number of tokens to pay for in advance. A provider that stops delivering can keep at most this prepayment.</param>
+/// <param name="TokensPerVoucher">The number of tokens that each voucher pays for. Defaults to half of tokensAhead, and cannot exceed tokensAhead.</param>
+/// <param name="TimeoutMs">The timeout for the whole stream, in milliseconds.</param>
 [Method("tool.stream")]
 public sealed record ToolStream(
     [MaxLength(256)] string ToolId,
@@ -139,22 +153,35 @@ public sealed record ToolStream(
 ) : IRequest<StreamResult>;
 
 /// <summary>
-/// Offers tools of an MCP server to the network: those that tools names. Without it nothing is offered, and the answer lists what there is. The
-/// answer comes when the server has started, which takes longer when it must be downloaded first.
+/// Registers an MCP server and offers the tools listed in the tools parameter to the network. If tools is omitted, nothing is offered, and the result lists the
+/// available tools. Returns after the server has started, which takes longer if the server must be downloaded first.
 /// </summary>
-/// <param name="Url">stdio://COMMAND or http(s)://…</param>
-/// <param name="Args">Arguments of the command.</param>
-/// <param name="Env">Environment of the command, besides PATH, HOME, LANG and TMPDIR. Kept in the data directory, never shown.</param>
-/// <param name="Headers">Headers of each request to an http(s) server, as Authorization. Kept in the data directory, never shown.</param>
-/// <param name="Tools">The server's names of the tools that others may run. ["*"] means all, also those that write or delete, and those
-/// that the server adds later.</param>
-/// <param name="Price">Per call of each; 0: they are free. Without it those of a new server are free, and those that have a price are not replaced.</param>
+/// <param name="Url">The server address: stdio://COMMAND, or an http:// or https:// URL.</param>
+/// <param name="Args">The command-line arguments for a stdio server.</param>
+/// <param name="Env">
+/// Environment variables for a stdio server, in addition to PATH, HOME, LANG and TMPDIR. The variables are stored in the data directory and are never
+/// displayed.
+/// </param>
+/// <param name="Headers">
+/// HTTP headers to send with every request to an HTTP server, such as Authorization. The headers are stored in the data directory and are never displayed.
+/// </param>
+/// <param name="Tools">
+/// The names of the server's tools that other peers may call. ["*"] offers all tools, including tools that write or delete data and tools that the server adds
+/// later.
+/// </param>
+/// <param name="Price">
+/// The price per call for each tool, or 0 for free tools. If omitted, the tools of a new server are free, and a request to replace paid tools is rejected.
+/// </param>
 /// <param name="Currency">The currency of the price.</param>
-/// <param name="Capabilities">Tags of each.</param>
-/// <param name="StartTimeoutMs">How long the answer waits for the server to start; 300000 unless given, 60000 for http(s). A server that is
-/// still starting then goes on, and the next registration waits for it again.</param>
-/// <param name="Stateless">Whether the command keeps nothing between calls, in itself or in files: then several processes of this peer may run it at
-/// once, each for some of the calls.</param>
+/// <param name="Capabilities">The tags to apply to each tool.</param>
+/// <param name="StartTimeoutMs">
+/// The time to wait for the server to start, in milliseconds. Defaults to 300000 for stdio servers and 60000 for HTTP servers. After a timeout, the server
+/// continues to start, and the next registration waits for it again.
+/// </param>
+/// <param name="Stateless">
+/// Whether the stdio server keeps no state between calls, in memory or in files. If true, several processes of this peer may each run an instance and share the
+/// calls.
+/// </param>
 [Method("bridge.registerMCPServer"), Repeatable]
 public sealed record BridgeRegisterMcpServer(
     [MaxLength(4096)] string Url,
@@ -169,23 +196,23 @@ public sealed record BridgeRegisterMcpServer(
     bool Stateless = false
 ) : IRequest<BridgedTools>;
 
-/// <summary>A tool that was registered, changed or withdrawn.</summary>
-/// <param name="ToolId">PEER/NAME.</param>
+/// <summary>Identifies a tool that was registered, changed or unregistered.</summary>
+/// <param name="ToolId">The tool ID, in the form PEER/NAME.</param>
 public sealed record ToolName(string ToolId);
 
-/// <summary>A tool that can be run.</summary>
-/// <param name="Id">PEER/NAME.</param>
-/// <param name="Name">Its name at its provider.</param>
-/// <param name="Description">What it does.</param>
-/// <param name="Capabilities">Tags.</param>
-/// <param name="InputSchema">JSON Schema of its parameters.</param>
-/// <param name="Price">Per call, or per perTokens tokens.</param>
-/// <param name="PerTokens">0: it answers in one piece. Else it streams, and so many tokens cost the price.</param>
+/// <summary>A tool offered by this peer or another peer.</summary>
+/// <param name="Id">The tool ID, in the form PEER/NAME.</param>
+/// <param name="Name">The name under which the provider registered the tool.</param>
+/// <param name="Description">The description of the tool.</param>
+/// <param name="Capabilities">The tags of the tool.</param>
+/// <param name="InputSchema">The JSON Schema of the tool's parameters.</param>
+/// <param name="Price">The price per call, or per perTokens tokens for a streaming tool.</param>
+/// <param name="PerTokens">The number of tokens that the price covers, or 0 if the tool does not stream.</param>
 /// <param name="Currency">The currency of the price.</param>
-/// <param name="Provider">The peer that runs it.</param>
-/// <param name="Reputation">Of the provider, 0 to 1; 0.5 while nothing is known.</param>
-/// <param name="Score">How well it fits the query, 0 to 1.</param>
-/// <param name="Tier">Where it was found: "registry", "dht" or "gossip".</param>
+/// <param name="Provider">The ID of the peer that runs the tool.</param>
+/// <param name="Reputation">The provider's reputation, from 0 to 1. An unknown provider has a reputation of 0.5.</param>
+/// <param name="Score">The relevance to the query, from 0 to 1.</param>
+/// <param name="Tier">The discovery tier that found the tool: "registry", "dht" or "gossip".</param>
 public sealed record Tool(
     string Id,
     string Name,
@@ -201,33 +228,36 @@ public sealed record Tool(
     string Tier
 );
 
-/// <summary>What was found, and why not more.</summary>
-/// <param name="Tools">The tools, best first.</param>
-/// <param name="Reason">Why there are none, and what to change.</param>
-/// <param name="Tiers">What each tier brought.</param>
+/// <summary>The result of tool.discover when explain is true.</summary>
+/// <param name="Tools">The matching tools, best first.</param>
+/// <param name="Reason">The reason that no tools matched and a suggestion for changing the search, or null if tools were found.</param>
+/// <param name="Tiers">The statistics for each tier that was searched.</param>
 public sealed record Discovery(IReadOnlyList<Tool> Tools, string? Reason, IReadOnlyList<DiscoveryTier> Tiers);
 
-/// <summary>What a tier of a discovery brought.</summary>
-/// <param name="Tier">"registry", "dht" or "gossip".</param>
-/// <param name="Found">Tools that no tier before it had found, fitting or not.</param>
-/// <param name="DurationMs">How long it took.</param>
+/// <summary>The statistics for one tier of a tool search.</summary>
+/// <param name="Tier">The tier name: "registry", "dht" or "gossip".</param>
+/// <param name="Found">The number of tools that this tier found and earlier tiers did not, before filtering.</param>
+/// <param name="DurationMs">The time spent searching the tier, in milliseconds.</param>
 public sealed record DiscoveryTier(string Tier, int Found, double DurationMs);
 
-/// <summary>What a call gave.</summary>
-/// <param name="Ok">Whether the tool did what was asked.</param>
+/// <summary>The result of a tool call.</summary>
+/// <param name="Ok">Whether the tool succeeded.</param>
 /// <param name="Content">The result as plain text.</param>
-/// <param name="Structured">The result as JSON, when the tool gives some.</param>
-/// <param name="Blocks">The result as MCP's content blocks; empty when content is all of it.</param>
-/// <param name="Truncated">Whether something of it is missing.</param>
-/// <param name="LeftOut">What is missing.</param>
-/// <param name="Error">Why the tool failed.</param>
-/// <param name="DurationMs">How long it took.</param>
-/// <param name="Cost">What the session paid.</param>
-/// <param name="Refunded">What was paid and given back, because the tool failed.</param>
-/// <param name="Receipt">The payee's receipt, when something was paid.</param>
-/// <param name="Score">The result's own score from 0 to 1, if it has one; else 0 when it failed or found nothing, 0.5 when it said nothing, 1.</param>
-/// <param name="Step">What the call added to the session's trace; null when it was made before, and state.get tells.</param>
-/// <param name="Budget">The session's, after the call; null with the step.</param>
+/// <param name="Structured">The result as JSON, or null if the tool returned no structured output.</param>
+/// <param name="Blocks">The result as MCP content blocks. Empty if the content field holds the entire result.</param>
+/// <param name="Truncated">Whether part of the result was omitted.</param>
+/// <param name="LeftOut">A description of the omitted part, or null if the result is complete.</param>
+/// <param name="Error">The error message, if the tool failed.</param>
+/// <param name="DurationMs">The duration of the call, in milliseconds.</param>
+/// <param name="Cost">The amount charged to the session.</param>
+/// <param name="Refunded">The amount refunded because the tool failed.</param>
+/// <param name="Receipt">The payee's receipt, or null if nothing was paid.</param>
+/// <param name="Score">
+/// A quality score from 0 to 1. If the tool's result contains a score, that value is used. Otherwise, the score is 0 if the tool failed or found nothing, 0.5
+/// if it returned no output, and 1 in all other cases.
+/// </param>
+/// <param name="Step">The step that the call added to the session's trace. Null for a retry of an earlier call, whose step is available from state.get.</param>
+/// <param name="Budget">The session's budget after the call, or null for a retry of an earlier call.</param>
 public sealed record ToolResult(
     bool Ok,
     string Content,
@@ -245,30 +275,31 @@ public sealed record ToolResult(
     Budget? Budget = null
 );
 
-/// <summary>What a stream came to.</summary>
-/// <param name="Ok">Whether it came to its end.</param>
-/// <param name="Content">The tokens, unless they came as notifications.</param>
-/// <param name="Error">Why not.</param>
-/// <param name="DurationMs">How long it took.</param>
-/// <param name="Cost">What the session paid.</param>
-/// <param name="Tokens">How many came.</param>
-/// <param name="Receipt">The payee's last receipt, when something was paid.</param>
+/// <summary>The result of a streaming tool call.</summary>
+/// <param name="Ok">Whether the stream completed successfully.</param>
+/// <param name="Content">The collected tokens, or null if they were delivered as notifications.</param>
+/// <param name="Error">The error message, if the stream failed.</param>
+/// <param name="DurationMs">The duration of the stream, in milliseconds.</param>
+/// <param name="Cost">The amount charged to the session.</param>
+/// <param name="Tokens">The number of tokens received.</param>
+/// <param name="Receipt">The payee's last receipt, or null if nothing was paid.</param>
 public sealed record StreamResult(bool Ok, string? Content, string? Error, double DurationMs, decimal Cost, long Tokens, Receipt? Receipt);
 
-/// <summary>A payee's word that a payment counts.</summary>
-/// <param name="ChannelId">The channel that it was paid over.</param>
-/// <param name="RequestId">The paid call; reputation.rate takes it.</param>
-/// <param name="Accepted">All that the payee has accepted over the channel.</param>
-/// <param name="Spent">What of it is used.</param>
+/// <summary>A payee's confirmation that it accepted a payment.</summary>
+/// <param name="ChannelId">The ID of the channel that carried the payment.</param>
+/// <param name="RequestId">The ID of the paid call. Pass it to reputation.rate to rate the provider.</param>
+/// <param name="Accepted">The cumulative amount that the payee has accepted over the channel.</param>
+/// <param name="Spent">The part of the accepted amount that has been spent.</param>
 public sealed record Receipt(string ChannelId, string RequestId, decimal Accepted, decimal Spent);
 
-/// <summary>What is offered of an MCP server.</summary>
-/// <param name="ToolIds">The tools that are offered.</param>
-/// <param name="Skipped">Why each of the others that were asked for is not offered.</param>
-/// <param name="Withdrawn">Tools of this server that were offered before and were not asked for this time: a registration takes the place
-/// of the one before.</param>
-/// <param name="Available">The server's names of its tools, when none was asked for.</param>
-/// <param name="Note">What to do then.</param>
+/// <summary>The result of registering an MCP server.</summary>
+/// <param name="ToolIds">The IDs of the tools that are now offered.</param>
+/// <param name="Skipped">The reason for each requested tool that could not be offered.</param>
+/// <param name="Withdrawn">
+/// The previously offered tools that were withdrawn because this request did not list them. Each registration replaces the server's previous registration.
+/// </param>
+/// <param name="Available">The names of the server's tools. Present only if the request listed no tools.</param>
+/// <param name="Note">Instructions for offering the available tools. Present only if the request listed no tools.</param>
 public sealed record BridgedTools(
     IReadOnlyList<string> ToolIds,
     IReadOnlyList<string> Skipped,
@@ -277,10 +308,10 @@ public sealed record BridgedTools(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Note = null
 );
 
-/// <summary>Tokens of a stream, in order.</summary>
-/// <param name="StreamId">What tool.stream was given.</param>
-/// <param name="Texts">The tokens.</param>
-/// <param name="Total">How many have come, these included.</param>
-/// <param name="Cost">What they cost together.</param>
+/// <summary>A batch of tokens from a streaming tool call.</summary>
+/// <param name="StreamId">The streamId that was passed to tool.stream.</param>
+/// <param name="Texts">The tokens, in order.</param>
+/// <param name="Total">The number of tokens received so far, including this batch.</param>
+/// <param name="Cost">The total cost of the tokens received so far.</param>
 [Notification("tool.tokens")]
 public sealed record ToolTokens(string? StreamId, IReadOnlyList<string> Texts, long Total, decimal Cost);

@@ -5,18 +5,18 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Contracts.Activity;
 
 /// <summary>
-/// A tool of this peer was run for somebody else. Published on the actor system's event stream, as <see cref="SessionStepDone"/> is, for whoever watches
-/// the peer: nothing depends on it, and without a watcher it costs nothing.
+/// Published on the actor system's event stream after this peer runs a tool for another party. Like <see cref="SessionStepDone"/>, this event is for monitoring
+/// only. No behavior depends on it, and it has no cost without subscribers.
 /// </summary>
 /// <param name="Tool">The tool's name.</param>
-/// <param name="Caller">Who asked for it; pays, unless the tool is free.</param>
-/// <param name="Earned">What was paid and not given back.</param>
-/// <param name="Ok">Whether the tool did what was asked.</param>
-/// <param name="Duration">How long it took.</param>
-/// <param name="Error">Why it failed.</param>
+/// <param name="Caller">The caller, who is also the payer unless the tool is free.</param>
+/// <param name="Earned">The amount paid, net of refunds.</param>
+/// <param name="Ok">Whether the tool succeeded.</param>
+/// <param name="Duration">The duration of the call.</param>
+/// <param name="Error">The error message, if the tool failed.</param>
 public sealed record CallServed(string Tool, PayerId? Caller, Amount Earned, bool Ok, TimeSpan Duration, string? Error);
 
-/// <summary>An agent of this peer did something in a session.</summary>
-/// <param name="SessionId">The session.</param>
-/// <param name="Step">What, without what was asked and given.</param>
+/// <summary>Published after an agent of this peer completes an operation in a session.</summary>
+/// <param name="SessionId">The session ID.</param>
+/// <param name="Step">The trace step, without its input and output.</param>
 public sealed record SessionStepDone(SessionId SessionId, TraceStep Step);

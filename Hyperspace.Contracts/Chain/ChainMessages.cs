@@ -1,54 +1,58 @@
 namespace Hyperspace.Contracts.Chain;
 
-/// <summary>Commands of the actor that gets this peer's transactions onto the configured chains.</summary>
+/// <summary>Commands for the actor that submits this peer's transactions to the configured chains.</summary>
 public static class ChainCommands
 {
     /// <summary>
-    /// Journals the intent to send a transaction, then sends it and keeps at it (fees raised, sent again after a restart or a
-    /// reorganisation) until it is final. The same intent id is the same intent: it is never sent as two transactions that
-    /// could both count. Answered with <see cref="ChainIntentView"/> once journalled, or a <see cref="Refusal"/>.
+    /// Persists the intent to send a transaction, then sends the transaction and tracks it until it is final. Fees are raised as needed, and the transaction is
+    /// resent after a restart or a chain reorganization. At most one transaction per intent ID can take effect. Replies with <see cref="ChainIntentView"/> once
+    /// the intent is persisted, or with a <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="IntentId">Names the intent, as <c>close-0x…</c>; 1 to 160 characters.</param>
-    /// <param name="ChainId">EIP-155 id of a configured chain.</param>
-    /// <param name="To">The contract: <c>0x</c> and 40 hex digits.</param>
-    /// <param name="Data">Call data: <c>0x</c> and hex digits.</param>
+    /// <param name="IntentId">The intent ID, such as <c>close-0x…</c>, with 1 to 160 characters.</param>
+    /// <param name="ChainId">The EIP-155 ID of a configured chain.</param>
+    /// <param name="To">The contract address: <c>0x</c> followed by 40 hex digits.</param>
+    /// <param name="Data">The call data: <c>0x</c> followed by hex digits.</param>
     public sealed record Submit(string IntentId, ulong ChainId, string To, string Data);
 
-    /// <summary>Answered with <see cref="ChainIntentView"/>, or a <see cref="Refusal"/> NOT_FOUND.</summary>
+    /// <summary>Gets the state of a transaction intent. Replies with <see cref="ChainIntentView"/>, or with a NOT_FOUND <see cref="Refusal"/>.</summary>
     public sealed record Get(string IntentId);
 
-    /// <summary>As <see cref="Get"/>, but answered when the intent is final, or with the view of the moment when the time is up.</summary>
+    /// <summary>
+    /// Waits until a transaction intent is final, then replies like <see cref="Get"/>. If the timeout elapses first, replies with the current state.
+    /// </summary>
     public sealed record Await(string IntentId, TimeSpan Timeout);
 }
 
-/// <summary>How far a transaction has come.</summary>
+/// <summary>The status of a transaction intent.</summary>
 public enum ChainIntentStatus
 {
-    /// <summary>Journalled; sent or about to be. Not a failure, however long it takes.</summary>
+    /// <summary>
+    /// The intent is persisted, and the transaction has been sent or is about to be sent. This status is never a failure, however long it lasts.
+    /// </summary>
     Pending,
 
-    /// <summary>Executed, with as many confirmations as the chain asks for.</summary>
+    /// <summary>The transaction succeeded and has the number of confirmations that the chain requires.</summary>
     Confirmed,
 
-    /// <summary>Executed and reverted, with as many confirmations: it has changed nothing and is not tried again.</summary>
+    /// <summary>The transaction reverted and has the required number of confirmations. The transaction had no effect and is not retried.</summary>
     Reverted,
 
     /// <summary>
-    /// Refused before it was sent (its simulation reverts), or crowded out (another program used the wallet's nonce): it has
-    /// changed nothing and is not tried again.
+    /// The transaction was not sent because its simulation reverted, or another program used the wallet's nonce. The transaction had no effect and is not
+    /// retried.
     /// </summary>
     Rejected,
 }
 
-/// <summary>A transaction that this peer wants.</summary>
-/// <param name="IntentId">Names the intent.</param>
-/// <param name="ChainId">EIP-155 id.</param>
-/// <param name="Status">How far it is.</param>
-/// <param name="TransactionHash"><c>0x…</c> of the one last sent or the final one; null before the first.</param>
-/// <param name="BlockNumber">Where it was executed, once final.</param>
-/// <param name="GasUsed">Gas that it took, once final.</param>
-/// <param name="FeeWei">What the gas cost, in wei as decimal digits, once final.</param>
-/// <param name="Error">Why it was reverted or rejected; while it is pending, what keeps it.</param>
+/// <summary>The state of a transaction that this peer intends to execute.</summary>
+/// <param name="IntentId">The intent ID.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Status">The status of the intent.</param>
+/// <param name="TransactionHash">The hash (<c>0x…</c>) of the final or most recently sent transaction, or null if nothing has been sent.</param>
+/// <param name="BlockNumber">The block that contains the transaction, or null until the transaction is final.</param>
+/// <param name="GasUsed">The gas used, or null until the transaction is final.</param>
+/// <param name="FeeWei">The gas fee in wei as a decimal string, or null until the transaction is final.</param>
+/// <param name="Error">The reason that the transaction was reverted or rejected. For a pending transaction, the reason for the delay.</param>
 public sealed record ChainIntentView(
     string IntentId,
     ulong ChainId,

@@ -1,54 +1,58 @@
 namespace Hyperspace.Contracts.Matrix;
 
-/// <summary>Something that a peer can be asked for.</summary>
-/// <param name="Id">Of a tool, and of an agent that is one, its tool id, <c>{peerId}/{name}</c>; of others <c>{peerId}/{type}/{name}</c>.</param>
-/// <param name="Type">"tool", "skill" or "agent".</param>
-/// <param name="Name">Its name at its provider.</param>
-/// <param name="Description">What it does, in words.</param>
-/// <param name="Tags">Lower-case tags.</param>
-/// <param name="PeerId">Its provider.</param>
+/// <summary>A tool, skill or agent that a peer offers.</summary>
+/// <param name="Id">
+/// The capability ID. Tools and callable agents use their tool ID, <c>{peerId}/{name}</c>. Other capabilities use <c>{peerId}/{type}/{name}</c>.
+/// </param>
+/// <param name="Type">The capability type: "tool", "skill" or "agent".</param>
+/// <param name="Name">The name under which the provider registered the capability.</param>
+/// <param name="Description">A natural-language description of the capability.</param>
+/// <param name="Tags">The lowercase tags of the capability.</param>
+/// <param name="PeerId">The provider's peer ID.</param>
 public sealed record Capability(string Id, string Type, string Name, string Description, IReadOnlyList<string> Tags, string PeerId);
 
-/// <summary>A capability that fits a query.</summary>
-/// <param name="Capability">The capability.</param>
-/// <param name="Score">0 to 1.</param>
-/// <param name="Why">A sentence: which rankers found it.</param>
+/// <summary>A capability that matches a search query.</summary>
+/// <param name="Capability">The matching capability.</param>
+/// <param name="Score">The relevance to the query, from 0 to 1.</param>
+/// <param name="Why">A sentence that lists the rankers that matched the capability.</param>
 public sealed record MatrixHit(Capability Capability, double Score, string Why);
 
-/// <summary>Messages of the matrix.</summary>
+/// <summary>Commands for the matrix actor, which ranks capabilities.</summary>
 public static class MatrixCommands
 {
-    /// <summary>The capabilities that fit a task, best first. Answered with <see cref="MatrixHits"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Searches for capabilities that match a task, best first. Replies with <see cref="MatrixHits"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Search(string Query, IReadOnlyList<string> Types, int Limit);
 
-    /// <summary>A vote on a hit; journalled, and gossiped to every peer. Answered with <see cref="MatrixVoteTaken"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="Id">The capability.</param>
-    /// <param name="Query">What was asked.</param>
-    /// <param name="Vote">+1 or -1.</param>
+    /// <summary>
+    /// Persists a vote on a search result and gossips it to all peers. Replies with <see cref="MatrixVoteTaken"/> or a <see cref="Refusal"/>.
+    /// </summary>
+    /// <param name="Id">The capability ID.</param>
+    /// <param name="Query">The search query that produced the result.</param>
+    /// <param name="Vote">The vote: +1 or -1.</param>
     public sealed record Feedback(string Id, string Query, int Vote);
 
     /// <summary>
-    /// A run of this peer showed how well capabilities serve a query. It goes out with the next model delta, not as a vote. Answered with
-    /// <see cref="RunObserved"/> when that is written; no answer when it could not be.
+    /// Records how well capabilities served a query in a local run. The outcomes are published in the next model delta instead of as votes. Replies with
+    /// <see cref="RunObserved"/> once they are persisted. No reply is sent if the write fails.
     /// </summary>
-    /// <param name="RunId">The run, of which nothing is learnt a second time.</param>
-    /// <param name="Query">What the run was asked.</param>
-    /// <param name="Outcomes">What came of each capability.</param>
+    /// <param name="RunId">The run ID, which prevents the same run from being counted twice.</param>
+    /// <param name="Query">The input of the run.</param>
+    /// <param name="Outcomes">The outcome for each capability that the run used.</param>
     public sealed record Observe(string RunId, string Query, IReadOnlyList<CapabilityOutcome> Outcomes);
 }
 
-/// <summary>What came of a capability in a run.</summary>
-/// <param name="Id">The capability; ignored when it has not the form of one.</param>
-/// <param name="Ok">Whether it went well.</param>
+/// <summary>The outcome of using a capability in a run.</summary>
+/// <param name="Id">The capability ID. The outcome is ignored if the ID is malformed.</param>
+/// <param name="Ok">Whether the capability succeeded.</param>
 public sealed record CapabilityOutcome(string Id, bool Ok);
 
-/// <summary>What a run showed is written.</summary>
-/// <param name="RunId">The run.</param>
+/// <summary>Confirms that the outcomes of a run were persisted.</summary>
+/// <param name="RunId">The run ID.</param>
 public sealed record RunObserved(string RunId);
 
-/// <summary>What fits, best first.</summary>
+/// <summary>The results of a capability search, best first.</summary>
 public sealed record MatrixHits(IReadOnlyList<MatrixHit> Hits);
 
-/// <summary>The vote is journalled and on its way.</summary>
-/// <param name="Outcomes">This peer's outcomes of that capability so far: votes and runs.</param>
+/// <summary>Confirms that a vote was persisted and is being published.</summary>
+/// <param name="Outcomes">The number of outcomes (votes and runs) that this peer has recorded for the capability.</param>
 public sealed record MatrixVoteTaken(ulong Outcomes);

@@ -1,10 +1,13 @@
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>Names a channel among all peers and in escrows, unlike <see cref="ChannelKey"/>: <c>0x</c> and 64 lower-case hex digits.</summary>
-/// <param name="Value">The text, as in the API and in journals.</param>
+/// <summary>
+/// The global ID of a payment channel: <c>0x</c> followed by 64 lowercase hex digits. Unlike a <see cref="ChannelKey"/>, this ID is used by other peers and by
+/// escrow contracts.
+/// </summary>
+/// <param name="Value">The string form used in the API and in journals.</param>
 public readonly record struct ChannelId(string Value)
 {
-    /// <summary>The text; null for no channel.</summary>
+    /// <summary>Converts a string to a channel ID. Returns null if the string is null.</summary>
     public static ChannelId? Of(string? text) => text is null ? null : new ChannelId(text);
 
     /// <inheritdoc/>

@@ -4,31 +4,32 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>A message for a payer's channel.</summary>
+/// <summary>A message for the payer's side of a channel.</summary>
 public interface IPayerChannelMessage
 {
-    /// <summary>The channel's key on this peer.</summary>
+    /// <summary>The local key of the channel.</summary>
     ChannelKey ChannelKey { get; }
 }
 
-/// <summary>Commands of the payer's side of a channel.</summary>
+/// <summary>Commands for the payer's side of a channel.</summary>
 public static class PayerChannelCommands
 {
     /// <summary>
-    /// Signs a voucher that adds <paramref name="Price"/>, opening the channel at the payee first when there is none.
-    /// Journalled before the reply. So many vouchers are in flight at a time (<c>PeerOptions.VoucherWindow</c>): further
-    /// commands wait their turn until <see cref="ReportOutcome"/> comes for one. Answered with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
-    /// The same request id gets the same voucher again.
+    /// Signs a voucher that adds <paramref name="Price"/> to the cumulative amount, first opening a channel with the payee if needed. The voucher is persisted
+    /// before the reply. At most <c>PeerOptions.VoucherWindow</c> vouchers are in flight, and further commands are queued until a <see cref="ReportOutcome"/>
+    /// frees a slot. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>. A retry with the same request ID returns the same voucher.
     /// </summary>
-    /// <param name="ChannelKey">The payer channel.</param>
-    /// <param name="RequestId">The paid request; the session's reservation id.</param>
-    /// <param name="Price">What the request costs.</param>
+    /// <param name="ChannelKey">The key of the payer channel.</param>
+    /// <param name="RequestId">The ID of the paid request, which is also the session's reservation ID.</param>
+    /// <param name="Price">The price of the request.</param>
     /// <param name="Terms">The payee's terms, from its challenge or capability record.</param>
-    /// <param name="PayeeBinding">Proof that the terms' wallet is the peer's.</param>
-    /// <param name="SessionId">The session that spends it, if any; for the ledger.</param>
-    /// <param name="Memo">What it is for; at most 256 characters.</param>
-    /// <param name="Streams">It pays a stream: <see cref="MeteringCommands.Raise"/> may add to it, and it ends with
-    /// <see cref="MeteringCommands.EndStream"/>.</param>
+    /// <param name="PayeeBinding">Proof that the wallet in the terms belongs to the payee.</param>
+    /// <param name="SessionId">The session that pays, if any. The ledger attributes the payment to this session.</param>
+    /// <param name="Memo">A description of the payment, with at most 256 characters.</param>
+    /// <param name="Streams">
+    /// Whether the payment is for a stream. A stream payment can be increased with <see cref="MeteringCommands.Raise"/>, and ends with
+    /// <see cref="MeteringCommands.EndStream"/>.
+    /// </param>
     public sealed record Pay(
         ChannelKey ChannelKey,
         string RequestId,
@@ -40,22 +41,25 @@ public static class PayerChannelCommands
         bool Streams = false
     ) : IPayerChannelMessage
     {
-        /// <summary>Only the deposit that is there pays: more than it holds is refused with PAYMENT_OVER_DEPOSIT, and no credit is taken.</summary>
+        /// <summary>
+        /// Whether to pay only from the existing deposit, without drawing more credit. A payment that exceeds the deposit is then rejected with
+        /// PAYMENT_OVER_DEPOSIT.
+        /// </summary>
         public bool FromDeposit { get; init; }
     }
 
     /// <summary>
-    /// Opens a channel with that deposit: at the payee on trust, or in the escrow of a chain first and then at the payee.
-    /// Answered with <see cref="PayerChannelView"/> when it is open, or a <see cref="Refusal"/>.
+    /// Opens a channel with the given deposit. An on-chain channel is first funded in the escrow and then opened with the payee. A credit-backed channel is
+    /// opened directly with the payee. Replies with <see cref="PayerChannelView"/> once the channel is open, or with a <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="ChannelKey">The payer channel.</param>
-    /// <param name="Deposit">The budget.</param>
-    /// <param name="ChainId">The chain to put it on; null: on trust.</param>
+    /// <param name="ChannelKey">The key of the payer channel.</param>
+    /// <param name="Deposit">The initial deposit.</param>
+    /// <param name="ChainId">The chain whose escrow holds the deposit, or null for a credit-backed channel.</param>
     public sealed record Open(ChannelKey ChannelKey, Amount Deposit, ulong? ChainId = null) : IPayerChannelMessage;
 
     /// <summary>
-    /// Pays the payee itself over the open channel. Answered with <see cref="PaymentStatus"/> or a <see cref="Refusal"/>; the
-    /// same request id is not charged again. With a channel id, only that channel will do.
+    /// Sends a direct payment to the payee over the open channel. If a channel ID is specified, it must match the open channel. Replies with
+    /// <see cref="PaymentStatus"/> or a <see cref="Refusal"/>. A retry with the same request ID is not charged again.
     /// </summary>
     public sealed record Send(
         ChannelKey ChannelKey,
@@ -67,89 +71,92 @@ public static class PayerChannelCommands
     ) : IPayerChannelMessage;
 
     /// <summary>
-    /// Raises the open channel's deposit to <paramref name="DepositMicro"/> in all, in the escrow or on trust. Idempotent.
-    /// With a channel id, only that channel will do. Answered with <see cref="PayerChannelView"/>, or a <see cref="Refusal"/>.
+    /// Increases the open channel's total deposit to <paramref name="DepositMicro"/>, in the escrow or on credit. If a channel ID is specified, it must match
+    /// the open channel. This command is idempotent. Replies with <see cref="PayerChannelView"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record TopUp(ChannelKey ChannelKey, ulong DepositMicro, ChannelId? ChannelId = null) : IPayerChannelMessage
     {
-        /// <summary>The deposit that the new one was computed from: when it is another one by now, or is being raised, the answer is CONFLICT.</summary>
+        /// <summary>
+        /// The expected current deposit, in micro-units. The command fails with CONFLICT if the deposit differs or another top-up is in progress.
+        /// </summary>
         public ulong? FromMicro { get; init; }
     }
 
     /// <summary>
-    /// Closes the open channel: once no voucher is in flight, a final one over what was spent is sent, and the rest of the
-    /// deposit comes back. Journalled, and carried on after a restart. Answered with <see cref="PayerChannelView"/> when it is
-    /// closed, or when the payee has begun to close it on chain; or with a <see cref="Refusal"/>. With a channel id, only that
-    /// channel will do.
+    /// Closes the open channel. After all in-flight vouchers complete, a final voucher for the spent amount is sent, and the rest of the deposit is refunded.
+    /// The operation is persisted and resumes after a restart. If a channel ID is specified, it must match the open channel. Replies with
+    /// <see cref="PayerChannelView"/> once the channel is closed or the payee has started to close it on chain, or with a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Close(ChannelKey ChannelKey, ChannelId? ChannelId = null) : IPayerChannelMessage;
 
     /// <summary>
-    /// What became of the voucher in flight. With <see cref="PaymentOutcome.Unknown"/> the channel asks the payee
-    /// itself and goes by its answer. Answered with <see cref="PaymentStatus"/>.
+    /// Reports the outcome of an in-flight voucher. If the outcome is <see cref="PaymentOutcome.Unknown"/>, the channel queries the payee and uses its
+    /// response. Replies with <see cref="PaymentStatus"/>.
     /// </summary>
     public sealed record ReportOutcome(ChannelKey ChannelKey, string RequestId, PaymentOutcome Outcome) : IPayerChannelMessage;
 
     /// <summary>
-    /// What became of a request's payment? Asks the payee when the journal alone can't tell, also whether it was given back.
-    /// Answered with <see cref="PaymentStatus"/>.
+    /// Determines the outcome of a request's payment, including any refund. Queries the payee if the journal is not conclusive. Replies with
+    /// <see cref="PaymentStatus"/>.
     /// </summary>
     public sealed record Resolve(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage
     {
-        /// <summary>The session that has paid, if any: it gets what is given back, in the ledger.</summary>
+        /// <summary>The session that paid, if any. The ledger credits any refund to this session.</summary>
         public SessionId? SessionId { get; init; }
     }
 
     /// <summary>
-    /// The payee has given the price of a failed call back. Journalled; what it is over is balance for the next payments. A record that is
-    /// not the payee's, is of no payment, over more than it cost, or was taken before changes nothing. Answered with <see cref="PaymentStatus"/>.
+    /// Applies and persists the payee's refund for a failed call. The refunded amount becomes balance for later payments. The refund is ignored if it is not
+    /// signed by the payee, matches no payment, exceeds the payment, or was already applied. Replies with <see cref="PaymentStatus"/>.
     /// </summary>
-    /// <param name="ChannelKey">The payer channel.</param>
-    /// <param name="RequestId">The failed call.</param>
-    /// <param name="Record">The payee's envelope of a <see cref="CallRefund"/>.</param>
-    /// <param name="SessionId">The session that has paid, if any.</param>
+    /// <param name="ChannelKey">The key of the payer channel.</param>
+    /// <param name="RequestId">The request ID of the failed call.</param>
+    /// <param name="Record">The payee's signed envelope that contains a <see cref="CallRefund"/>.</param>
+    /// <param name="SessionId">The session that paid, if any.</param>
     public sealed record ApplyRefund(ChannelKey ChannelKey, string RequestId, byte[] Record, SessionId? SessionId = null) : IPayerChannelMessage;
 
     /// <summary>
-    /// The voucher that a request was paid with, or is being, to ask the payee once more what it bought. Signs nothing new. Answered with
-    /// <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
+    /// Gets the existing voucher of a paid or in-flight request, so that the caller can request the result from the payee again. No new voucher is signed.
+    /// Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Repeat(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage;
 
-    /// <summary>Answered with <see cref="PayerChannelView"/>.</summary>
+    /// <summary>Gets the state of the channel. Replies with <see cref="PayerChannelView"/>.</summary>
     public sealed record Get(ChannelKey ChannelKey) : IPayerChannelMessage;
 
-    /// <summary>Answered with <see cref="PayerChannelHistory"/>.</summary>
+    /// <summary>Gets the current and previous channels for a key. Replies with <see cref="PayerChannelHistory"/>.</summary>
     public sealed record GetHistory(ChannelKey ChannelKey) : IPayerChannelMessage;
 }
 
-/// <summary>What became of a payment.</summary>
+/// <summary>The outcome of a payment.</summary>
 public enum PaymentOutcome
 {
     /// <summary>The payee accepted the voucher.</summary>
     Accepted,
 
-    /// <summary>The payee refused it, or it never left: the amount is free again.</summary>
+    /// <summary>The payee rejected the voucher, or the voucher was never sent. The amount is available again.</summary>
     Refused,
 
-    /// <summary>Nobody knows yet: neither paid again nor released.</summary>
+    /// <summary>The outcome is not known yet. The amount stays reserved and is not paid again.</summary>
     Unknown,
 }
 
-/// <summary>The voucher, journalled and signed.</summary>
+/// <summary>A voucher that has been persisted and signed.</summary>
 public sealed record VoucherSigned(string RequestId, Voucher Voucher, Amount Price);
 
-/// <summary>What became of a request's payment, and what it cost (zero when refused, or given back).</summary>
+/// <summary>The outcome and cost of a request's payment. The cost is zero if the payment was rejected or refunded.</summary>
 public sealed record PaymentStatus(string RequestId, PaymentOutcome Outcome, Amount Cost)
 {
-    /// <summary>What the payee has given back because the call failed.</summary>
+    /// <summary>The amount that the payee refunded because the call failed.</summary>
     public Amount Refunded { get; init; }
 
-    /// <summary>The payee still serves the call, or could not be asked after it: it may be given back yet.</summary>
+    /// <summary>Whether a refund is still possible, because the payee is still serving the call or could not be queried.</summary>
     public bool MayBeRefunded { get; init; }
 }
 
-/// <summary>A payer's channel as callers see it: <c>Accepted</c> is what is known to be paid, <c>Signed</c> the highest voucher signed.</summary>
+/// <summary>
+/// A snapshot of the payer's side of a channel. <c>Accepted</c> is the amount known to be paid, and <c>Signed</c> is the amount of the highest signed voucher.
+/// </summary>
 public sealed record PayerChannelView(
     ChannelKey ChannelKey,
     ChannelId? ChannelId,
@@ -161,70 +168,72 @@ public sealed record PayerChannelView(
     long Vouchers
 )
 {
-    /// <summary>How far its life is.</summary>
+    /// <summary>The lifecycle phase of the channel.</summary>
     public ChannelPhase Phase { get; init; }
 
-    /// <summary>It was proposed, and the payee has not confirmed it yet.</summary>
+    /// <summary>Whether the channel has been proposed and is awaiting confirmation by the payee.</summary>
     public bool Opening { get; init; }
 
-    /// <summary>The deposit that the payee has been asked for and has not confirmed yet; null when none is.</summary>
+    /// <summary>The increased deposit that is awaiting confirmation by the payee, or null if no top-up is in progress.</summary>
     public Amount? ToppingUpTo { get; init; }
 
-    /// <summary>The deposit lies in the escrow; otherwise it is on trust.</summary>
+    /// <summary>Whether the deposit is held in an on-chain escrow. If false, the channel is backed by credit.</summary>
     public bool OnChain { get; init; }
 
-    /// <summary>EIP-155 id of the vouchers' domain.</summary>
+    /// <summary>The EIP-155 chain ID in the vouchers' signing domain.</summary>
     public ulong ChainId { get; init; }
 
-    /// <summary>What the payee got for good, once closed.</summary>
+    /// <summary>The amount settled to the payee. Set when the channel is closed.</summary>
     public Amount Settled { get; init; }
 
-    /// <summary>What came back, once closed: deposit − settled.</summary>
+    /// <summary>The amount returned to the payer (the deposit minus the settled amount). Set when the channel is closed.</summary>
     public Amount Refunded { get; init; }
 
-    /// <summary>Prices of failed calls that the payee gave back; not among what is paid.</summary>
+    /// <summary>The total that the payee refunded for failed calls. This amount is excluded from the amount paid.</summary>
     public Amount CallRefunds { get; init; }
 }
 
-/// <summary>The channels of one key, the open one last; those before it are used up or closed.</summary>
+/// <summary>All channels for one channel key. The open channel is last, and earlier channels are used up or closed.</summary>
 public sealed record PayerChannelHistory(IReadOnlyList<PayerChannelView> Channels);
 
-/// <summary>Asks for all channels of this peer, both sides. Answered with <see cref="ChannelTotals"/>.</summary>
+/// <summary>Gets all channels in which this peer is the payer or the payee. Replies with <see cref="ChannelTotals"/>.</summary>
 public sealed record GetChannelTotals;
 
-/// <summary>Money moved over this peer's channels since its data directory was made, per currency code, in micro-units.</summary>
+/// <summary>The amounts paid and received over each of this peer's channels since its data directory was created.</summary>
 public sealed record ChannelTotals(IReadOnlyList<PayerChannelView> Paying, IReadOnlyList<PayeeChannelView> Receiving);
 
-/// <summary>Commands of the list of this peer's channels, which the channels themselves send.</summary>
+/// <summary>Commands that channel actors send to the list of this peer's channels.</summary>
 public static class ChannelListCommands
 {
-    /// <summary>This peer is about to pay over a channel. Journalled. Answered with <see cref="ChannelListed"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Adds a payer channel to the persistent list before this peer pays over it. Replies with <see cref="ChannelListed"/> or a <see cref="Refusal"/>.
+    /// </summary>
     public sealed record ListPayer(ChannelKey ChannelKey);
 
     /// <summary>
-    /// A channel is about to be opened to this peer, or topped up: it is listed if the payer's deposits on trust together stay
-    /// within this peer's credit limit. Journalled; idempotent. Answered with <see cref="ChannelListed"/> or a <see cref="Refusal"/> CHANNEL_REFUSED.
+    /// Admits an incoming channel or top-up if the payer's credit-backed deposits stay within the credit limit in total. The command is persisted and
+    /// idempotent. Replies with <see cref="ChannelListed"/>, or with a CHANNEL_REFUSED <see cref="Refusal"/>.
     /// </summary>
     public sealed record AdmitPayee(ChannelId ChannelId, string PayerPeerId, Amount Deposit);
 
     /// <summary>
-    /// A channel to this peer was closed: its credit is free again but for what is owed, in micro-units. Journalled;
-    /// idempotent. Answered with <see cref="ChannelListed"/>.
+    /// Releases the credit of a closed incoming channel, except for the amount still owed (in micro-units). The command is persisted and idempotent. Replies
+    /// with <see cref="ChannelListed"/>.
     /// </summary>
     public sealed record ReleasePayee(ChannelId ChannelId, ulong OwedMicro);
 
-    /// <summary>Which channels pay this peer for a payer, open ones first? Answered with <see cref="ChannelsOfPayer"/>.</summary>
+    /// <summary>Gets the channels over which a payer pays this peer, open channels first. Replies with <see cref="ChannelsOfPayer"/>.</summary>
     public sealed record GetOfPayer(string PayerPeerId, Currency Currency);
 
     /// <summary>
-    /// A call of this payer failed, and what it has paid for served ones does not cover a refund: may it have one of the few of the day?
-    /// Answered with <see cref="ChannelListed"/> or a <see cref="Refusal"/> RATE_LIMITED.
+    /// Requests a refund from the payer's small daily allowance. Sent when a call fails and the payer's payments for served calls do not cover the refund.
+    /// Replies with <see cref="ChannelListed"/>, or with a RATE_LIMITED <see cref="Refusal"/>.
     /// </summary>
     public sealed record AdmitRefund(string PayerId);
 }
 
-/// <summary>The channels over which a payer pays this peer, or did.</summary>
+/// <summary>The current and past channels from one payer to this peer.</summary>
 public sealed record ChannelsOfPayer(IReadOnlyList<ChannelId> ChannelIds);
 
-/// <summary>The channel is on the list.</summary>
+/// <summary>Confirms that the channel list accepted a command.</summary>
 public sealed record ChannelListed(string Channel);

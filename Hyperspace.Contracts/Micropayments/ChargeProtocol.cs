@@ -2,31 +2,31 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>Names the charges of one payer in one currency.</summary>
-/// <param name="Value"><c>{address}:{currency}</c>, the address <c>0x</c> and 40 lower-case hex digits.</param>
+/// <summary>Identifies the charges of one payer in one currency.</summary>
+/// <param name="Value">The key in the form <c>{address}:{currency}</c>. The address is <c>0x</c> followed by 40 lowercase hex digits.</param>
 public readonly record struct PayerKey(string Value)
 {
     /// <inheritdoc/>
     public override string ToString() => Value;
 }
 
-/// <summary>A message for the charges of one payer in one currency.</summary>
+/// <summary>A message for the actor that manages the charges of one payer in one currency.</summary>
 public interface IChargeMessage
 {
-    /// <summary>The payer's key on this peer.</summary>
+    /// <summary>The local key of the payer.</summary>
     PayerKey PayerKey { get; }
 }
 
-/// <summary>An EIP-3009 authorization that was verified. Addresses, nonce and signature are <c>0x…</c> in lower case.</summary>
-/// <param name="ChainId">EIP-155 id.</param>
-/// <param name="Token">The token.</param>
-/// <param name="From">The payer.</param>
-/// <param name="To">The payee: this peer's wallet.</param>
-/// <param name="Value">Amount; its micro-units are token units.</param>
-/// <param name="ValidAfter">Unix seconds.</param>
-/// <param name="ValidBefore">Unix seconds.</param>
-/// <param name="Nonce">32 bytes.</param>
-/// <param name="Signature">65 bytes.</param>
+/// <summary>A verified EIP-3009 authorization. Addresses, the nonce and the signature are lowercase hex strings with a <c>0x</c> prefix.</summary>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Token">The address of the token contract.</param>
+/// <param name="From">The payer's address.</param>
+/// <param name="To">The payee's address, which is this peer's wallet.</param>
+/// <param name="Value">The authorized amount. One micro-unit equals one base unit of the token.</param>
+/// <param name="ValidAfter">The start of the validity period, in Unix seconds.</param>
+/// <param name="ValidBefore">The end of the validity period, in Unix seconds.</param>
+/// <param name="Nonce">The 32-byte nonce.</param>
+/// <param name="Signature">The 65-byte signature.</param>
 public sealed record ChargeAuthorization(
     ulong ChainId,
     string Token,
@@ -39,114 +39,120 @@ public sealed record ChargeAuthorization(
     string Signature
 )
 {
-    /// <summary>What the token contract knows it by; an authorization counts once, whichever credential carries it.</summary>
+    /// <summary>
+    /// The identity of the authorization in the token contract. Each authorization is counted once, regardless of which credential carries it.
+    /// </summary>
     public string PaymentId => $"{ChainId}:{Token}:{Nonce}";
 
-    /// <summary>Whose charges it belongs to.</summary>
+    /// <summary>The key of the payer to whom the authorization belongs.</summary>
     public PayerKey PayerKey => new($"{From}:{Value.Currency}");
 }
 
-/// <summary>Commands of the charges of one payer.</summary>
+/// <summary>Commands for the actor that manages one payer's charges.</summary>
 public static class ChargeCommands
 {
     /// <summary>
-    /// Takes a verified authorization for one request, journalled before the reply. Answered with <see cref="ChargeAccepted"/>
-    /// or a <see cref="Refusal"/>: CONFLICT when it was used for another request, ALREADY_SERVED when anybody could send it by now,
-    /// PAYER_OWES, PAYMENT_INSUFFICIENT, RATE_LIMITED at the cap.
+    /// Accepts a verified authorization for one request, and persists it before the reply. Replies with <see cref="ChargeAccepted"/> or a
+    /// <see cref="Refusal"/>. The refusal code is CONFLICT if the authorization was used for another request, ALREADY_SERVED if it may have become public,
+    /// PAYER_OWES, PAYMENT_INSUFFICIENT, or RATE_LIMITED if the cap is reached.
     /// </summary>
-    /// <param name="PayerKey">Who signed it.</param>
-    /// <param name="Authorization">What was signed.</param>
-    /// <param name="Fingerprint">What identifies the request: its tool and parameters.</param>
-    /// <param name="IdempotencyKey">The client's name for the request; null when it gave none.</param>
-    /// <param name="Funds">What the payer holds of the token on its chain.</param>
+    /// <param name="PayerKey">The key of the payer who signed the authorization.</param>
+    /// <param name="Authorization">The signed authorization.</param>
+    /// <param name="Fingerprint">The fingerprint of the request, derived from its tool and parameters.</param>
+    /// <param name="IdempotencyKey">The client's idempotency key, or null if the client sent none.</param>
+    /// <param name="Funds">The payer's on-chain token balance.</param>
     public sealed record Accept(PayerKey PayerKey, ChargeAuthorization Authorization, string Fingerprint, string? IdempotencyKey, Amount Funds) : IChargeMessage
     {
-        /// <summary>The credential holds more than the chain will show, so that nobody but its payer can have it.</summary>
+        /// <summary>Whether the credential contains data that never appears on chain, so that only the payer can present it.</summary>
         public bool IsSecret { get; init; }
 
-        /// <summary>The tool that it pays for; null: none.</summary>
+        /// <summary>The tool that the authorization pays for, or null if the payment is not for a tool.</summary>
         public string? Tool { get; init; }
     }
 
-    /// <summary>The request was served; journalled. Answered with <see cref="ChargeView"/>.</summary>
-    /// <param name="PayerKey">The payer.</param>
-    /// <param name="PaymentId">As <see cref="ChargeAuthorization.PaymentId"/>.</param>
-    /// <param name="Status">HTTP status of the response.</param>
-    /// <param name="BodyHash">SHA-256 of its body, 64 lower-case hex digits.</param>
+    /// <summary>Persists that a paid request was served. Replies with <see cref="ChargeView"/>.</summary>
+    /// <param name="PayerKey">The key of the payer.</param>
+    /// <param name="PaymentId">The <see cref="ChargeAuthorization.PaymentId"/> of the authorization.</param>
+    /// <param name="Status">The HTTP status code of the response.</param>
+    /// <param name="BodyHash">The SHA-256 hash of the response body, as 64 lowercase hex digits.</param>
     public sealed record Served(PayerKey PayerKey, string PaymentId, int Status, string BodyHash) : IChargeMessage
     {
-        /// <summary>What the tool gave; null: nothing that is kept.</summary>
+        /// <summary>The tool's result, or null if there is no result to store.</summary>
         public PaidOutcome? Outcome { get; init; }
     }
 
     /// <summary>
-    /// The tool that the request paid for failed: nothing is charged for it. What served calls have brought in covers a payer's failed ones;
-    /// beyond that it gets a few a day, so that provoked failures buy no free work. Journalled; may be said again. Answered with <see cref="ChargeEnded"/>.
+    /// Persists that the tool of a paid request failed, and waives the charge. Waivers are limited to the revenue from the payer's served calls plus a small
+    /// daily allowance, so that a payer cannot get free work by provoking failures. This command is idempotent. Replies with <see cref="ChargeEnded"/>.
     /// </summary>
-    /// <param name="PayerKey">The payer.</param>
-    /// <param name="PaymentId">As <see cref="ChargeAuthorization.PaymentId"/>.</param>
-    /// <param name="Reason">How it failed.</param>
-    /// <param name="Status">HTTP status of the response in case that it is charged.</param>
-    /// <param name="BodyHash">SHA-256 of its body, 64 lower-case hex digits.</param>
+    /// <param name="PayerKey">The key of the payer.</param>
+    /// <param name="PaymentId">The <see cref="ChargeAuthorization.PaymentId"/> of the authorization.</param>
+    /// <param name="Reason">The reason for the failure.</param>
+    /// <param name="Status">The HTTP status code of the response to send if the charge is not waived.</param>
+    /// <param name="BodyHash">The SHA-256 hash of the response body, as 64 lowercase hex digits.</param>
     public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason, int Status, string BodyHash) : IChargeMessage
     {
-        /// <summary>The payer was told that nothing is charged, as nobody could say otherwise in time; so nothing is.</summary>
+        /// <summary>
+        /// Whether the payer has already been notified that the call is free, because no decision arrived in time. If true, the charge is waived.
+        /// </summary>
         public bool PayerWasNotified { get; init; }
 
-        /// <summary>What the payer is answered in case that it is charged; null: nothing that is kept.</summary>
+        /// <summary>The result for the payer if the charge is not waived, or null if there is no result to store.</summary>
         public PaidOutcome? Outcome { get; init; }
     }
 
-    /// <summary>Settles on chain what is open, whatever it is worth. Answered with <see cref="ChargeView"/>, before it is settled.</summary>
+    /// <summary>
+    /// Starts settling all unsettled charges on chain, regardless of their total. Replies with <see cref="ChargeView"/> without waiting for settlement.
+    /// </summary>
     public sealed record Settle(PayerKey PayerKey) : IChargeMessage;
 
-    /// <summary>Answered with <see cref="ChargeView"/>.</summary>
+    /// <summary>Gets the totals of a payer's charges. Replies with <see cref="ChargeView"/>.</summary>
     public sealed record Get(PayerKey PayerKey) : IChargeMessage;
 }
 
-/// <summary>The request is paid.</summary>
-/// <param name="PayerKey">The payer.</param>
-/// <param name="PaymentId">The payment that counts: of a request known by its idempotency key, the first one.</param>
-/// <param name="Repeated">True when it was paid before: not charged again.</param>
-/// <param name="WasServed">True when it was served before.</param>
+/// <summary>Confirms that a request is paid.</summary>
+/// <param name="PayerKey">The key of the payer.</param>
+/// <param name="PaymentId">The ID of the payment that covers the request. For a retry with the same idempotency key, this is the original payment.</param>
+/// <param name="Repeated">Whether the request was already paid, in which case it was not charged again.</param>
+/// <param name="WasServed">Whether the request was already served.</param>
 public sealed record ChargeAccepted(PayerKey PayerKey, string PaymentId, bool Repeated, bool WasServed)
 {
-    /// <summary>True when the tool had failed, and nothing was charged.</summary>
+    /// <summary>Whether the tool failed on an earlier attempt and the charge was waived.</summary>
     public bool WasGivenBack { get; init; }
 }
 
-/// <summary>What a request that failed has cost.</summary>
-/// <param name="PayerKey">The payer.</param>
-/// <param name="PaymentId">The payment.</param>
-/// <param name="IsGivenBack">True: nothing. False: its price, since too many calls of this payer have failed.</param>
+/// <summary>Reports whether a failed request was charged.</summary>
+/// <param name="PayerKey">The key of the payer.</param>
+/// <param name="PaymentId">The payment ID.</param>
+/// <param name="IsGivenBack">Whether the charge was waived. If false, the full price is charged because too many of the payer's calls have failed.</param>
 public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsGivenBack);
 
-/// <summary>The charges of a payer.</summary>
-/// <param name="PayerKey">The payer.</param>
-/// <param name="Payments">Authorizations that are remembered: until they could not be used any more.</param>
-/// <param name="Unsettled">Accepted and not on chain yet.</param>
-/// <param name="Settled">On chain, of all that was ever accepted.</param>
-/// <param name="Owed">Could not be settled; while it is not zero the payer is not served.</param>
+/// <summary>The totals of a payer's charges.</summary>
+/// <param name="PayerKey">The key of the payer.</param>
+/// <param name="Payments">The number of stored authorizations. An authorization is stored until it can no longer be used.</param>
+/// <param name="Unsettled">The amount accepted but not yet settled on chain.</param>
+/// <param name="Settled">The total amount settled on chain.</param>
+/// <param name="Owed">The amount that could not be settled. The payer is not served while this amount is nonzero.</param>
 public sealed record ChargeView(PayerKey PayerKey, int Payments, Amount Unsettled, Amount Settled, Amount Owed);
 
-/// <summary>Commands of the list of payers, which the charges themselves send.</summary>
+/// <summary>Commands that charge actors send to the list of payers with unsettled charges.</summary>
 public static class ChargedPayerCommands
 {
     /// <summary>
-    /// A payer's authorizations are about to be taken: from now on its charges are woken at each start. Journalled. Answered with
-    /// <see cref="ChargedPayerListed"/>.
+    /// Adds a payer to the persistent list before its authorizations are accepted. The charge actors of listed payers are activated at every startup. Replies
+    /// with <see cref="ChargedPayerListed"/>.
     /// </summary>
     public sealed record List(PayerKey PayerKey);
 
-    /// <summary>Nothing of this payer is open. Journalled. Answered with <see cref="ChargedPayerListed"/>.</summary>
+    /// <summary>Removes a payer that has no unsettled charges from the persistent list. Replies with <see cref="ChargedPayerListed"/>.</summary>
     public sealed record Remove(PayerKey PayerKey);
 
-    /// <summary>Activates the charges of all payers on the list. Answered with <see cref="ChargedPayers"/>.</summary>
+    /// <summary>Activates the charge actors of all listed payers. Replies with <see cref="ChargedPayers"/>.</summary>
     public sealed record ActivateAll;
 }
 
-/// <summary>The list has it.</summary>
+/// <summary>Confirms that the list of payers was updated.</summary>
 public sealed record ChargedPayerListed(PayerKey PayerKey);
 
-/// <summary>Payers of whom something may be open.</summary>
+/// <summary>The payers that may have unsettled charges.</summary>
 public sealed record ChargedPayers(IReadOnlyList<PayerKey> PayerKeys);

@@ -3,23 +3,25 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>Commands of the actor that fetches URLs and pays for them when it is asked to (HTTP 402).</summary>
+/// <summary>Commands for the actor that fetches URLs and pays when a server responds with HTTP 402.</summary>
 public static class FetchCommands
 {
     /// <summary>
-    /// Sends the request; when the answer is 402 and asks for at most <paramref name="MaxPrice"/>, pays within the session's
-    /// budget by MPP <c>evm/charge</c>, x402 <c>exact</c> or MPP <c>stripe/charge</c> and sends it again. Answered with <see cref="FetchResponse"/> or a
-    /// <see cref="Refusal"/>. PAYMENT_PENDING: a signed payment left and nobody knows what became of it; the same command with
-    /// the same key sends the same payment again and never signs another.
+    /// Sends an HTTP request. If the server responds with 402 and a price of at most <paramref name="MaxPrice"/>, pays from the session's budget and resends
+    /// the request. Supports MPP <c>evm/charge</c>, x402 <c>exact</c> and MPP <c>stripe/charge</c>. Replies with <see cref="FetchResponse"/> or a
+    /// <see cref="Refusal"/>. PAYMENT_PENDING means that a signed payment was sent and its outcome is unknown. A retry with the same key resends that payment
+    /// and never signs a new one.
     /// </summary>
-    /// <param name="SessionId">The session that pays.</param>
-    /// <param name="Url"><c>https://…</c>; <c>http://…</c> is paid on the loopback interface only.</param>
-    /// <param name="Method">As <c>GET</c>.</param>
-    /// <param name="Headers">Headers of the request; those of payments and connections are not the caller's.</param>
-    /// <param name="Body">Text of the body; null: none.</param>
-    /// <param name="MaxPrice">Most that may be paid.</param>
-    /// <param name="IdempotencyKey">Names the call, 1 to 64 of <c>A–Z a–z 0–9 . _ -</c>; also sent to the server with the payment.</param>
-    /// <param name="Timeout">For each request and its answer.</param>
+    /// <param name="SessionId">The session to charge.</param>
+    /// <param name="Url">The URL to request. Payments require <c>https://</c>, or <c>http://</c> on the loopback interface.</param>
+    /// <param name="Method">The HTTP method, such as <c>GET</c>.</param>
+    /// <param name="Headers">The request headers. Payment and connection headers are reserved for the peer.</param>
+    /// <param name="Body">The request body, or null for no body.</param>
+    /// <param name="MaxPrice">The maximum amount to pay.</param>
+    /// <param name="IdempotencyKey">
+    /// The idempotency key: 1 to 64 characters from <c>A–Z a–z 0–9 . _ -</c>. The key is also sent to the server with the payment.
+    /// </param>
+    /// <param name="Timeout">The timeout for each HTTP request, including its response.</param>
     public sealed record Fetch(
         SessionId SessionId,
         string Url,
@@ -32,48 +34,50 @@ public static class FetchCommands
     );
 
     /// <summary>
-    /// The session's last fetch whose server wants to be paid and was not: answered with that <see cref="Fetch"/>, which is sent again with another
-    /// <see cref="Fetch.MaxPrice"/>, or a <see cref="Refusal"/>. It is remembered until this peer stops.
+    /// Gets the session's last fetch that required a payment and was not paid, so that it can be resent with a different <see cref="Fetch.MaxPrice"/>. Replies
+    /// with that <see cref="Fetch"/> or a <see cref="Refusal"/>. The fetch is retained until this peer stops.
     /// </summary>
-    /// <param name="SessionId">The session that would have paid.</param>
-    /// <param name="IdempotencyKey">The same one gets the same fetch, also after it was paid.</param>
+    /// <param name="SessionId">The session of the unpaid fetch.</param>
+    /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same fetch, even after it has been paid.</param>
     public sealed record GetUnpaid(SessionId SessionId, string IdempotencyKey);
 
-    /// <summary>What became of a payment that a session set an amount aside for? Answered with <see cref="PaymentStatus"/>.</summary>
-    /// <param name="ChannelKey"><see cref="ChannelPrefix"/> and the idempotency key.</param>
-    /// <param name="ReservationId">The session's reservation.</param>
+    /// <summary>Determines the outcome of a fetch payment for which a session reserved budget. Replies with <see cref="PaymentStatus"/>.</summary>
+    /// <param name="ChannelKey">The reservation's channel key: <see cref="ChannelPrefix"/> followed by the idempotency key.</param>
+    /// <param name="ReservationId">The ID of the session's reservation.</param>
     public sealed record Resolve(string ChannelKey, string ReservationId);
 
-    /// <summary>What the channel keys of a session's reservations begin with when it is a fetch that pays them.</summary>
+    /// <summary>The channel key prefix of session reservations that are paid by a fetch.</summary>
     public const string ChannelPrefix = "fetch:";
 }
 
-/// <summary>Whether a fetch was paid for.</summary>
+/// <summary>The payment status of a fetch.</summary>
 public enum FetchPayment
 {
-    /// <summary>It was free.</summary>
+    /// <summary>No payment was required.</summary>
     None,
 
-    /// <summary>It was.</summary>
+    /// <summary>The payment succeeded.</summary>
     Paid,
 
-    /// <summary>The server refused the payment. It could still hand it in until it ends: so long the amount stays set aside.</summary>
+    /// <summary>The server rejected the payment. The amount stays reserved until the authorization expires, because the server could still submit it.</summary>
     Refused,
 
-    /// <summary>The server served, but says that it could not settle: the amount stays set aside until that is known.</summary>
+    /// <summary>
+    /// The server served the request but reported that it could not settle the payment. The amount stays reserved until the outcome is known.
+    /// </summary>
     Pending,
 }
 
-/// <summary>The server's answer.</summary>
-/// <param name="Status">HTTP status code.</param>
-/// <param name="Headers">Its headers by lower-case name; several of one name joined with commas.</param>
-/// <param name="Body">The body: text, or base64 when it is none.</param>
-/// <param name="IsBase64">Whether it is base64.</param>
-/// <param name="IsCut">Whether the body was longer than what is kept of it.</param>
-/// <param name="Payment">Whether it was paid for.</param>
-/// <param name="Receipt">What was paid, refused or is pending; null when it was free.</param>
-/// <param name="IdempotencyKey">The call's name.</param>
-/// <param name="Duration">From the command to the answer.</param>
+/// <summary>The server's response to a fetch.</summary>
+/// <param name="Status">The HTTP status code.</param>
+/// <param name="Headers">The response headers, keyed by lowercase name. Repeated headers are joined with commas.</param>
+/// <param name="Body">The response body as text, or as base64 if the body is binary.</param>
+/// <param name="IsBase64">Whether the body is base64-encoded.</param>
+/// <param name="IsCut">Whether the body was truncated.</param>
+/// <param name="Payment">The payment status.</param>
+/// <param name="Receipt">The details of the paid, rejected or pending payment, or null if the request was free.</param>
+/// <param name="IdempotencyKey">The idempotency key of the call.</param>
+/// <param name="Duration">The time from receiving the command to receiving the response.</param>
 public sealed record FetchResponse(
     int Status,
     IReadOnlyDictionary<string, string> Headers,
@@ -86,12 +90,12 @@ public sealed record FetchResponse(
     TimeSpan Duration
 );
 
-/// <summary>An authorization that was sent to a server.</summary>
-/// <param name="Wire"><c>mpp</c>, <c>x402</c> or <c>stripe</c>.</param>
-/// <param name="ChainId">EIP-155 id; 0 by Stripe.</param>
-/// <param name="Payee">Who may take it: <c>0x…</c>, or what names a seller at Stripe.</param>
-/// <param name="Amount">How much.</param>
-/// <param name="Nonce">EIP-3009 nonce, or a hash of the challenge: <c>0x…</c>.</param>
-/// <param name="ValidBefore">When it ends (UTC).</param>
-/// <param name="Reference">The server's reference, as a transaction's hash or a PaymentIntent's id.</param>
+/// <summary>The details of a payment authorization that was sent to a server.</summary>
+/// <param name="Wire">The payment protocol: <c>mpp</c>, <c>x402</c> or <c>stripe</c>.</param>
+/// <param name="ChainId">The EIP-155 chain ID, or 0 for Stripe.</param>
+/// <param name="Payee">The payee's address (<c>0x…</c>), or the seller's Stripe identifier.</param>
+/// <param name="Amount">The authorized amount.</param>
+/// <param name="Nonce">The EIP-3009 nonce or a hash of the challenge, in the form <c>0x…</c>.</param>
+/// <param name="ValidBefore">The time at which the authorization expires, in UTC.</param>
+/// <param name="Reference">The server's reference for the payment, such as a transaction hash or a PaymentIntent ID.</param>
 public sealed record FetchReceipt(string Wire, ulong ChainId, string Payee, Amount Amount, string Nonce, DateTimeOffset ValidBefore, string? Reference);

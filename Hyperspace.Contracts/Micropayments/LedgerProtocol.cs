@@ -3,117 +3,119 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// A signed amount of the ledger: positive is debit, negative is credit. It may be larger than an <see cref="Amount"/>, as sums
-/// and gas fees are, so it travels as text.
+/// A signed ledger amount: positive for a debit, negative for a credit. The value is a string because totals and gas fees can exceed the range of
+/// <see cref="Amount"/>.
 /// </summary>
-/// <param name="Units">A whole number in decimal digits, with a minus when negative: micro-units of the currency, wei of <c>WEI</c>.</param>
-/// <param name="Currency">The currency's code.</param>
+/// <param name="Units">A signed decimal integer. The unit is wei if the currency is <c>WEI</c>, and micro-units otherwise.</param>
+/// <param name="Currency">The currency code.</param>
 public sealed record LedgerAmount(string Units, string Currency);
 
-/// <summary>Commands of the double-entry ledger. Each is answered from all that the payments journal held when it came.</summary>
+/// <summary>Commands for the double-entry ledger. Each reply reflects all events that were in the payments journal when the command arrived.</summary>
 public static class LedgerCommands
 {
-    /// <summary>Begins the ledger's work in the background: catching up, rounds, listening for settlements. Not answered.</summary>
+    /// <summary>Starts the ledger's background work: catching up with the journal, closing rounds and receiving settlements. No reply is sent.</summary>
     public sealed record Start;
 
-    /// <summary>Balances by account, in the accounts' alphabetical order. Answered with <see cref="LedgerBalances"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="Prefix">Only accounts that begin so, as <c>peer:</c>; null: all.</param>
-    /// <param name="After">Go on after this account; null: from the first.</param>
-    /// <param name="Limit">At most so many accounts, 1 to 1000.</param>
+    /// <summary>Gets account balances, sorted by account name. Replies with <see cref="LedgerBalances"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="Prefix">The account name prefix to filter by, such as <c>peer:</c>, or null for all accounts.</param>
+    /// <param name="After">The account after which to continue, or null to start at the first account.</param>
+    /// <param name="Limit">The maximum number of accounts to return, from 1 to 1000.</param>
     public sealed record GetBalances(string? Prefix, string? After, int Limit);
 
-    /// <summary>An account's lines, oldest first. Answered with <see cref="LedgerStatement"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="Account">The account.</param>
-    /// <param name="Currency">Only this currency's lines; null: of all.</param>
-    /// <param name="After">The cursor to go on after; 0: from the first.</param>
-    /// <param name="Limit">At most so many lines, 1 to 1000.</param>
+    /// <summary>Gets the statement of an account, oldest line first. Replies with <see cref="LedgerStatement"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="Account">The account name.</param>
+    /// <param name="Currency">The currency to filter by, or null for all currencies.</param>
+    /// <param name="After">The cursor after which to continue, or 0 to start at the first line.</param>
+    /// <param name="Limit">The maximum number of lines to return, from 1 to 1000.</param>
     public sealed record GetStatement(string Account, string? Currency, long After, int Limit);
 
-    /// <summary>Derives the whole ledger from the journal again and compares. Answered with <see cref="LedgerAudit"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="Account">Report only what concerns this account; null: everything.</param>
+    /// <summary>
+    /// Recomputes the whole ledger from the journal and compares it with the stored ledger. Replies with <see cref="LedgerAudit"/> or a <see cref="Refusal"/>.
+    /// </summary>
+    /// <param name="Account">The account to report on, or null for all accounts.</param>
     public sealed record Audit(string? Account);
 
     /// <summary>
-    /// Closes the round of the current period now. Answered with <see cref="SettlementView"/>, or a <see cref="Refusal"/> CONFLICT when it
-    /// is closed or has nothing in it.
+    /// Closes the current round immediately. Replies with <see cref="SettlementView"/>, or with a CONFLICT <see cref="Refusal"/> if the round is empty or
+    /// already closed.
     /// </summary>
     public sealed record CloseRound;
 
-    /// <summary>Own settlements and those heard, newest round first. Answered with <see cref="LedgerSettlements"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="Round">Only this round; null: the newest ones.</param>
+    /// <summary>Gets local and received settlements, newest round first. Replies with <see cref="LedgerSettlements"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="Round">The round to return, or null for the most recent rounds.</param>
     public sealed record GetSettlements(string? Round);
 
-    /// <summary>What was earned. Answered with <see cref="LedgerIncome"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="By">What it is summed by.</param>
-    /// <param name="Since">Only from this day (UTC) on; null: all.</param>
-    /// <param name="Limit">At most so many sums, 1 to 1000.</param>
+    /// <summary>Gets this peer's income totals. Replies with <see cref="LedgerIncome"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="By">The field to group by.</param>
+    /// <param name="Since">The first UTC day to include, or null to include all days.</param>
+    /// <param name="Limit">The maximum number of totals to return, from 1 to 1000.</param>
     public sealed record GetIncome(IncomeBy By, DateTimeOffset? Since, int Limit);
 }
 
-/// <summary>What income is summed by.</summary>
+/// <summary>The field by which income is grouped.</summary>
 public enum IncomeBy
 {
-    /// <summary>The tool that was sold.</summary>
+    /// <summary>Groups income by the tool that earned it.</summary>
     Tool,
 
-    /// <summary>Who paid.</summary>
+    /// <summary>Groups income by payer.</summary>
     Buyer,
 
-    /// <summary>The day, in UTC.</summary>
+    /// <summary>Groups income by UTC day.</summary>
     Day,
 }
 
-/// <summary>What was earned with something, less what was given back.</summary>
-/// <param name="Name">The tool, the buyer, or the day as 2026-12-31; null: it was for no tool.</param>
-/// <param name="Amount">How much.</param>
-/// <param name="Calls">For how many calls.</param>
+/// <summary>The total income for one tool, buyer or day, net of refunds.</summary>
+/// <param name="Name">The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool.</param>
+/// <param name="Amount">The amount earned.</param>
+/// <param name="Calls">The number of calls that earned the amount.</param>
 public sealed record IncomeSum(string? Name, LedgerAmount Amount, long Calls);
 
-/// <summary>What was earned.</summary>
-/// <param name="Sums">The largest first; days: the newest first.</param>
+/// <summary>This peer's income, grouped by tool, buyer or day.</summary>
+/// <param name="Sums">The totals, largest first. Daily totals are sorted newest first.</param>
 public sealed record LedgerIncome(IReadOnlyList<IncomeSum> Sums);
 
-/// <summary>An account's standing in one currency.</summary>
-/// <param name="Account">The account.</param>
-/// <param name="Balance">Debits − credits.</param>
-/// <param name="Debits">All that was ever debited.</param>
-/// <param name="Credits">All that was ever credited.</param>
+/// <summary>The balance of an account in one currency.</summary>
+/// <param name="Account">The account name.</param>
+/// <param name="Balance">The total debits minus the total credits.</param>
+/// <param name="Debits">The sum of all debits to the account.</param>
+/// <param name="Credits">The sum of all credits to the account.</param>
 public sealed record LedgerBalance(string Account, LedgerAmount Balance, LedgerAmount Debits, LedgerAmount Credits);
 
-/// <summary>Balances.</summary>
-/// <param name="Balances">By account, then currency.</param>
-/// <param name="Next">The account to go on after; null: that was all.</param>
+/// <summary>A page of account balances.</summary>
+/// <param name="Balances">The balances, sorted by account and then by currency.</param>
+/// <param name="Next">The account after which the next page starts, or null if this is the last page.</param>
 public sealed record LedgerBalances(IReadOnlyList<LedgerBalance> Balances, string? Next);
 
-/// <summary>A line of an account.</summary>
-/// <param name="Cursor">Its place among all lines.</param>
-/// <param name="EntryId"><c>{persistenceId}#{sequenceNr}</c> of the journal's event.</param>
-/// <param name="Time">When the event was journalled.</param>
-/// <param name="Kind">What moved the money, as <c>earned</c>.</param>
-/// <param name="Memo">What for.</param>
-/// <param name="Amount">Debit (+) or credit (−).</param>
-/// <param name="Balance">The account's balance after it.</param>
+/// <summary>A line of an account statement.</summary>
+/// <param name="Cursor">The position of the line among all ledger lines.</param>
+/// <param name="EntryId">The ID of the journal event, in the form <c>{persistenceId}#{sequenceNr}</c>.</param>
+/// <param name="Time">The time at which the event was persisted.</param>
+/// <param name="Kind">The kind of transaction, such as <c>earned</c>.</param>
+/// <param name="Memo">A description of the transaction.</param>
+/// <param name="Amount">The amount: positive for a debit, negative for a credit.</param>
+/// <param name="Balance">The account balance after this line.</param>
 public sealed record LedgerLine(long Cursor, string EntryId, DateTimeOffset Time, string Kind, string Memo, LedgerAmount Amount, LedgerAmount Balance);
 
-/// <summary>Lines of an account.</summary>
-/// <param name="Account">The account.</param>
-/// <param name="Lines">Oldest first.</param>
-/// <param name="Next">The cursor to go on after; 0: that was all.</param>
+/// <summary>A page of an account statement.</summary>
+/// <param name="Account">The account name.</param>
+/// <param name="Lines">The statement lines, oldest first.</param>
+/// <param name="Next">The cursor after which the next page starts, or 0 if this is the last page.</param>
 public sealed record LedgerStatement(string Account, IReadOnlyList<LedgerLine> Lines, long Next);
 
-/// <summary>Events of the journal that this version does not know and that have therefore no entry.</summary>
-/// <param name="Manifest">Their kind as the journal names it.</param>
-/// <param name="Count">How many.</param>
+/// <summary>The journal events of one type that have no ledger entry because this version does not recognize them.</summary>
+/// <param name="Manifest">The event type (the manifest in the journal).</param>
+/// <param name="Count">The number of skipped events.</param>
 public sealed record SkippedEvents(string Manifest, long Count);
 
-/// <summary>What an audit found.</summary>
-/// <param name="Ok">True when nothing differs and nothing was skipped.</param>
-/// <param name="Events">Events of the journal that were read.</param>
-/// <param name="Entries">Entries that they gave.</param>
-/// <param name="Channels">Channels whose own books were compared.</param>
-/// <param name="Busy">Channels that paid meanwhile and were not compared.</param>
-/// <param name="Skipped">What this version does not know.</param>
-/// <param name="Differences">A sentence each; at most 100.</param>
+/// <summary>The result of a ledger audit.</summary>
+/// <param name="Ok">Whether the audit found no differences and skipped no events.</param>
+/// <param name="Events">The number of journal events read.</param>
+/// <param name="Entries">The number of ledger entries derived from the events.</param>
+/// <param name="Channels">The number of channels whose state was compared with the ledger.</param>
+/// <param name="Busy">The number of channels that were not compared because they processed a payment during the audit.</param>
+/// <param name="Skipped">The journal events that this version does not recognize.</param>
+/// <param name="Differences">Up to 100 differences, one sentence each.</param>
 public sealed record LedgerAudit(
     bool Ok,
     long Events,
@@ -124,28 +126,32 @@ public sealed record LedgerAudit(
     IReadOnlyList<string> Differences
 );
 
-/// <summary>What one counterparty and its peer owe each other out of one round.</summary>
-/// <param name="Counterparty">Its peer id.</param>
-/// <param name="Net">What the counterparty came to owe (+) or to be owed (−) in the round.</param>
-/// <param name="Position">The same over all rounds up to this one.</param>
+/// <summary>The net debt between the issuer of a settlement and one counterparty.</summary>
+/// <param name="Counterparty">The peer ID of the counterparty.</param>
+/// <param name="Net">The net amount for this round: positive if the counterparty owes it, negative if the counterparty is owed it.</param>
+/// <param name="Position">The cumulative net amount over all rounds up to and including this round.</param>
 public sealed record SettlementLineView(string Counterparty, LedgerAmount Net, LedgerAmount Position);
 
-/// <summary>A peer's settlement of a round.</summary>
-/// <param name="PeerId">Whose.</param>
-/// <param name="Round">The beginning of the round's period in UTC, as <c>20261123T075000Z</c>.</param>
-/// <param name="Lines">By counterparty and currency.</param>
-/// <param name="Published">Own ones: whether the mesh has it; others: true.</param>
+/// <summary>A peer's settlement for one round.</summary>
+/// <param name="PeerId">The ID of the peer that issued the settlement.</param>
+/// <param name="Round">The round ID, which is the start of the round's period in UTC, such as <c>20261123T075000Z</c>.</param>
+/// <param name="Lines">The settlement lines, one per counterparty and currency.</param>
+/// <param name="Published">Whether the settlement has been published to the network. Always true for settlements from other peers.</param>
 public sealed record SettlementView(string PeerId, string Round, IReadOnlyList<SettlementLineView> Lines, bool Published);
 
-/// <summary>What two peers settled with each other in a round, by the statement of each.</summary>
-/// <param name="Round">The round.</param>
-/// <param name="Peer">One of the peers.</param>
-/// <param name="Counterparty">The other.</param>
-/// <param name="Net">What the one says that the other came to owe in the round.</param>
-/// <param name="CounterNet">What the other says; null: it has published nothing on the one in this round.</param>
-/// <param name="Agree">True when one is the negative of the other.</param>
-/// <param name="PositionsAgree">True when that holds of their positions after the round; those also agree when a payment on the boundary
-/// fell into different rounds before.</param>
+/// <summary>A comparison of two peers' settlements with each other for one round.</summary>
+/// <param name="Round">The round ID.</param>
+/// <param name="Peer">The ID of the first peer.</param>
+/// <param name="Counterparty">The ID of the second peer.</param>
+/// <param name="Net">The net amount that the counterparty owes for the round, as reported by the first peer.</param>
+/// <param name="CounterNet">
+/// The corresponding net amount reported by the counterparty, or null if it published no line for the first peer in this round.
+/// </param>
+/// <param name="Agree">Whether the two net amounts sum to zero.</param>
+/// <param name="PositionsAgree">
+/// Whether the two cumulative positions after the round sum to zero. Positions agree even if the peers assigned an earlier payment near a round boundary to
+/// different rounds.
+/// </param>
 public sealed record SettlementPair(
     string Round,
     string Peer,
@@ -156,8 +162,8 @@ public sealed record SettlementPair(
     bool PositionsAgree
 );
 
-/// <summary>Settlements.</summary>
-/// <param name="Own">This peer's, newest first.</param>
-/// <param name="Heard">Other peers', verified, newest first. They change no balance.</param>
-/// <param name="Pairs">Each two peers that named each other.</param>
+/// <summary>The settlements of this peer and of other peers.</summary>
+/// <param name="Own">This peer's settlements, newest first.</param>
+/// <param name="Heard">The verified settlements from other peers, newest first. These settlements do not affect any balance.</param>
+/// <param name="Pairs">A comparison for each pair of peers that list each other as counterparties.</param>
 public sealed record LedgerSettlements(IReadOnlyList<SettlementView> Own, IReadOnlyList<SettlementView> Heard, IReadOnlyList<SettlementPair> Pairs);

@@ -2,51 +2,50 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>Commands of a channel for what is paid while it is delivered: the payer's side first.</summary>
+/// <summary>Channel commands for streams, which are paid incrementally during delivery. Includes commands for both the payer and the payee.</summary>
 public static class MeteringCommands
 {
     /// <summary>
-    /// Lets a payment that is in flight cost <paramref name="By"/> more: signs a voucher that adds it, journalled before the
-    /// reply. Answered with <see cref="VoucherSigned"/>, whose price is what the payment may cost in all, or a <see cref="Refusal"/>.
+    /// Increases an in-flight stream payment by <paramref name="By"/>. Signs a voucher for the increase and persists it before the reply. Replies with
+    /// <see cref="VoucherSigned"/>, whose price is the total authorized for the stream, or with a <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="ChannelKey">The payer channel.</param>
-    /// <param name="RequestId">The stream that <see cref="PayerChannelCommands.Pay"/> has begun.</param>
-    /// <param name="By">How much more.</param>
+    /// <param name="ChannelKey">The key of the payer channel.</param>
+    /// <param name="RequestId">The request ID of the stream payment started by <see cref="PayerChannelCommands.Pay"/>.</param>
+    /// <param name="By">The amount to add.</param>
     public sealed record Raise(ChannelKey ChannelKey, string RequestId, Amount By) : IPayerChannelMessage;
 
     /// <summary>
-    /// A stream has ended and has cost this much of what it was allowed to; the rest is balance for the next payments.
-    /// Answered with <see cref="PaymentStatus"/>.
+    /// Records the final cost of a stream. The unused part of the authorized amount becomes balance for later payments. Replies with
+    /// <see cref="PaymentStatus"/>.
     /// </summary>
-    /// <param name="ChannelKey">The payer channel.</param>
-    /// <param name="RequestId">The stream.</param>
-    /// <param name="Cost">What the payee has charged for it; at most what it was allowed to cost.</param>
+    /// <param name="ChannelKey">The key of the payer channel.</param>
+    /// <param name="RequestId">The request ID of the stream.</param>
+    /// <param name="Cost">The amount that the payee charged, which cannot exceed the authorized amount.</param>
     public sealed record EndStream(ChannelKey ChannelKey, string RequestId, Amount Cost) : IPayerChannelMessage;
 
     /// <summary>
-    /// A stream has cost <paramref name="Total"/> so far: what that adds to its total before is spent of the balance (accepted −
-    /// spent), journalled before the reply; deliver after it. A total that is not above the one before is not charged
-    /// again. Answered with <see cref="VoucherAccepted"/>, or a <see cref="VoucherRefused"/> PAYMENT_INSUFFICIENT that tells the
-    /// cumulative amount required.
+    /// Charges a stream up to the running total <paramref name="Total"/>. The increase over the previous total is deducted from the balance (accepted − spent)
+    /// and persisted before the reply. Deliver tokens only after the reply. A total that does not exceed the previous total is not charged. Replies with
+    /// <see cref="VoucherAccepted"/>, or with a PAYMENT_INSUFFICIENT <see cref="VoucherRefused"/> that contains the required cumulative amount.
     /// </summary>
-    /// <param name="ChannelId">The channel.</param>
-    /// <param name="PayerId">Who pays.</param>
-    /// <param name="StreamId">The stream: the request id of what was called.</param>
-    /// <param name="From">What it had cost when it was metered before; zero the first time.</param>
-    /// <param name="Total">What the stream costs up to here.</param>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="PayerId">The payer's ID.</param>
+    /// <param name="StreamId">The stream ID, which is the request ID of the call.</param>
+    /// <param name="From">The stream's total when it was last metered, or zero for the first command.</param>
+    /// <param name="Total">The total cost of the stream so far.</param>
     public sealed record Meter(ChannelId ChannelId, PayerId PayerId, string StreamId, Amount From, Amount Total) : IPayeeChannelMessage
     {
-        /// <summary>The tool that streams; null: it is not known.</summary>
+        /// <summary>The streaming tool, or null if unknown.</summary>
         public string? Tool { get; init; }
     }
 
     /// <summary>
-    /// Waits for vouchers: answered with <see cref="VoucherAccepted"/> once the balance is at least <paramref name="Amount"/>, or
-    /// with a <see cref="VoucherRefused"/> when the channel ends or the time is up (PAYMENT_INSUFFICIENT).
+    /// Waits until vouchers raise the balance to at least <paramref name="Amount"/>, then replies with <see cref="VoucherAccepted"/>. Replies with
+    /// <see cref="VoucherRefused"/> if the channel closes or the wait times out (PAYMENT_INSUFFICIENT).
     /// </summary>
-    /// <param name="ChannelId">The channel.</param>
-    /// <param name="PayerId">Who pays.</param>
-    /// <param name="Amount">How much must be there.</param>
-    /// <param name="Timeout">How long to wait.</param>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="PayerId">The payer's ID.</param>
+    /// <param name="Amount">The required balance.</param>
+    /// <param name="Timeout">The maximum time to wait.</param>
     public sealed record AwaitBalance(ChannelId ChannelId, PayerId PayerId, Amount Amount, TimeSpan Timeout) : IPayeeChannelMessage;
 }

@@ -1,9 +1,10 @@
 namespace Hyperspace.Contracts.Micropayments;
 
 /// <summary>
-/// What a paid call gave, for the journal of payments: it is written with the event that ends the call, and kept for a while for a payer whose answer was lost.
+/// The result of a paid call. The result is written to the payments journal with the event that completes the call, and is retained for a limited time in case
+/// the payer did not receive the response.
 /// </summary>
-/// <param name="Caller">Who has paid: a peer id, or a payer's address and currency.</param>
-/// <param name="RequestId">Its name for the call, or for its payment.</param>
-/// <param name="Content">The outcome, in the form of whoever reads it.</param>
+/// <param name="Caller">The payer: a peer ID, or a payer's address and currency.</param>
+/// <param name="RequestId">The payer's ID for the call or its payment.</param>
+/// <param name="Content">The serialized result, in a format defined by the component that reads it.</param>
 public sealed record PaidOutcome(string Caller, string RequestId, byte[] Content);

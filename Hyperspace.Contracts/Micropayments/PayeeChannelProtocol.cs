@@ -3,196 +3,196 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>A message for a payee's channel; the id is <c>0x</c> and 64 lower-case hex digits.</summary>
+/// <summary>A message for the payee's side of a channel. The channel ID is <c>0x</c> followed by 64 lowercase hex digits.</summary>
 public interface IPayeeChannelMessage
 {
-    /// <summary>The channel's id.</summary>
+    /// <summary>The channel ID.</summary>
     ChannelId ChannelId { get; }
 }
 
 /// <summary>
-/// Commands of the payee's side of a channel. Who pays is named by its peer id, or by <c>eip155:{chainId}:{0x…}</c> (lower
-/// case) when it came over HTTP and is known by its address only.
+/// Commands for the payee's side of a channel. A payer is identified by its peer ID. An HTTP payer, which is known only by its address, is identified as
+/// <c>eip155:{chainId}:{0x…}</c> in lowercase.
 /// </summary>
 public static class PayeeChannelCommands
 {
     /// <summary>
-    /// Opens a channel on a payer's request; checks binding, id, terms, and the escrow's deposit or the credit limit. Answered
-    /// with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>; idempotent for the same terms.
+    /// Opens a channel at a payer's request. Validates the identity binding, the channel ID, the terms, and either the escrow deposit or the credit limit.
+    /// Replies with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>. This command is idempotent for the same terms.
     /// </summary>
-    /// <param name="ChannelId">The channel.</param>
-    /// <param name="PayerPeerId">Who asks.</param>
-    /// <param name="Terms">What its id is made of.</param>
-    /// <param name="PayerBinding">Proof that the terms' payer is the peer.</param>
-    /// <param name="Funded">The escrow must hold the deposit; otherwise it may be on trust.</param>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="PayerPeerId">The ID of the payer that requests the channel.</param>
+    /// <param name="Terms">The terms from which the channel ID is derived.</param>
+    /// <param name="PayerBinding">Proof that the payer address in the terms belongs to the requesting peer.</param>
+    /// <param name="Funded">Whether the escrow must hold the deposit. If false, the channel may be backed by credit.</param>
     public sealed record Open(ChannelId ChannelId, PayerId PayerPeerId, ChannelTerms Terms, IdentityBinding PayerBinding, bool Funded = false)
         : IPayeeChannelMessage;
 
     /// <summary>
-    /// Opens a channel that lies in the escrow of a configured chain, as the chain has it: paid to this peer's wallet in the
-    /// chain's token, not finalized, not asked to be closed. Its payer is <c>eip155:{chainId}:{0x…}</c>. Answered and
-    /// idempotent as <see cref="Open"/>.
+    /// Opens a channel from its state in the escrow of a configured chain. The channel must pay this peer's wallet in the chain's token, and must not be
+    /// finalized or have a pending close request. The payer ID is <c>eip155:{chainId}:{0x…}</c>. Replies and idempotency are the same as for
+    /// <see cref="Open"/>.
     /// </summary>
     public sealed record OpenOnChain(ChannelId ChannelId, ulong ChainId, ChannelDomain Domain) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Verifies a voucher for one request and spends the price, both journalled before the reply. A voucher that is not above
-    /// what was accepted still serves a request that the balance (accepted − spent) covers. Answered with
-    /// <see cref="VoucherAccepted"/> or a <see cref="VoucherRefused"/>.
+    /// Verifies the voucher for a request and deducts the price, persisting both before the reply. A voucher that does not exceed the accepted amount is
+    /// sufficient if the balance (accepted − spent) covers the price. Replies with <see cref="VoucherAccepted"/> or <see cref="VoucherRefused"/>.
     /// </summary>
     public sealed record Accept(ChannelId ChannelId, PayerId PayerPeerId, string RequestId, Voucher Voucher, Amount Price, string? Memo = null)
         : IPayeeChannelMessage
     {
-        /// <summary>It pays for one run of a tool: <see cref="Delivered"/> or <see cref="Refund"/> tells how that ended.</summary>
+        /// <summary>Whether the payment is for one tool run, whose outcome is reported later with <see cref="Delivered"/> or <see cref="Refund"/>.</summary>
         public bool ForRun { get; init; }
 
-        /// <summary>The tool that it pays for; null: none.</summary>
+        /// <summary>The tool that the voucher pays for, or null if the payment is not for a tool.</summary>
         public string? Tool { get; init; }
     }
 
     /// <summary>
-    /// Verifies and takes a voucher that is for no request yet: it adds to the balance. One that is not above what was
-    /// accepted changes nothing and is answered all the same. Answered as <see cref="Accept"/>.
+    /// Verifies a voucher that is not tied to a request, and adds it to the balance. A voucher that does not exceed the accepted amount has no effect but is
+    /// still acknowledged. Replies like <see cref="Accept"/>.
     /// </summary>
     public sealed record Take(ChannelId ChannelId, PayerId PayerId, Voucher Voucher) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Spends an amount of the balance (accepted − spent), journalled before the reply: deliver after it. The same request
-    /// with the same amount is not charged again. Answered with <see cref="VoucherAccepted"/>, or a <see cref="VoucherRefused"/>
-    /// PAYMENT_INSUFFICIENT that tells the cumulative amount required.
+    /// Deducts an amount from the balance (accepted − spent) and persists it before the reply. Deliver only after the reply. A retry with the same request ID
+    /// and amount is not charged again. Replies with <see cref="VoucherAccepted"/>, or with a PAYMENT_INSUFFICIENT <see cref="VoucherRefused"/> that contains
+    /// the required cumulative amount.
     /// </summary>
     public sealed record Spend(ChannelId ChannelId, PayerId PayerId, string RequestId, Amount Amount, string? Memo = null) : IPayeeChannelMessage;
 
     /// <summary>
-    /// The tool of a paid request failed: its price is balance again, journalled before the reply. Idempotent. What served calls have
-    /// brought in covers a payer's refunds; beyond that it gets a few a day, so that provoked failures buy no free work. Answered with
-    /// <see cref="CallRefunded"/>, or a <see cref="Refusal"/>: the price stays spent.
+    /// Refunds the price of a failed tool call to the balance, and persists the refund before the reply. Refunds are limited to the revenue from the payer's
+    /// served calls plus a small daily allowance, so that a payer cannot get free work by provoking failures. This command is idempotent. Replies with
+    /// <see cref="CallRefunded"/>, or with a <see cref="Refusal"/> if the price is not refunded.
     /// </summary>
-    /// <param name="ChannelId">The channel.</param>
-    /// <param name="PayerId">Who has paid.</param>
-    /// <param name="RequestId">The request, which was not told to be delivered.</param>
-    /// <param name="Amount">What was paid for it.</param>
-    /// <param name="Record">The signed record that the payer gets: an envelope of a <see cref="CallRefund"/>; empty when it gets none.</param>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="PayerId">The payer's ID.</param>
+    /// <param name="RequestId">The ID of the request, which must not have been marked as delivered.</param>
+    /// <param name="Amount">The amount paid for the request.</param>
+    /// <param name="Record">The signed envelope with a <see cref="CallRefund"/> to send to the payer. Empty if the payer receives no record.</param>
     public sealed record Refund(ChannelId ChannelId, PayerId PayerId, string RequestId, Amount Amount, byte[] Record) : IPayeeChannelMessage
     {
-        /// <summary>The tool that failed; null: it is not known.</summary>
+        /// <summary>The tool that failed, or null if unknown.</summary>
         public string? Tool { get; init; }
 
-        /// <summary>What the call gave, with the record; null: it is lost.</summary>
+        /// <summary>The result of the call, including the refund record, or null if the result was lost.</summary>
         public PaidOutcome? Outcome { get; init; }
     }
 
-    /// <summary>The request was served (or its tool failed after payment); journalled. Answered with <see cref="PayeeChannelView"/>.</summary>
+    /// <summary>Persists that a request was served, or that its tool failed after payment. Replies with <see cref="PayeeChannelView"/>.</summary>
     public sealed record Delivered(ChannelId ChannelId, string RequestId) : IPayeeChannelMessage
     {
-        /// <summary>What it gave; null: nothing that is kept.</summary>
+        /// <summary>The result of the call, or null if there is no result to store.</summary>
         public PaidOutcome? Outcome { get; init; }
     }
 
     /// <summary>
-    /// Was this request paid? If not, it never will be: from now on a voucher for it is refused, so that a payer whose
-    /// voucher may still be on its way knows for good. What a stream has cost is final, too: it is metered no more. Journalled.
-    /// Answered as <see cref="Get"/> is.
+    /// Finalizes and persists the payment status of a request. If the request is unpaid, later vouchers for it are rejected, so the payer gets a definitive
+    /// status even while a voucher is in transit. For a stream, metering stops and the cost becomes final. Replies like <see cref="Get"/>.
     /// </summary>
     public sealed record Resolve(ChannelId ChannelId, PayerId PayerPeerId, string RequestId) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Raises the deposit: by what the escrow holds when the channel is on chain, else on trust to <paramref name="DepositMicro"/>
-    /// within the credit limit. Idempotent. Answered with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>.
+    /// Increases the deposit. An on-chain channel uses the amount held in the escrow. A credit-backed channel is raised to <paramref name="DepositMicro"/>,
+    /// subject to the credit limit. This command is idempotent. Replies with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="ChannelId">The channel.</param>
-    /// <param name="PayerId">Who asks.</param>
-    /// <param name="DepositMicro">The new deposit in all, in micro-units.</param>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="PayerId">The ID of the payer that requests the top-up.</param>
+    /// <param name="DepositMicro">The new total deposit, in micro-units.</param>
     public sealed record TopUp(ChannelId ChannelId, PayerId PayerId, ulong DepositMicro) : IPayeeChannelMessage;
 
     /// <summary>
-    /// Closes the channel: no voucher counts any more, the payee gets what the final voucher says and the payer the rest of
-    /// the deposit. The final voucher covers what was spent and what was settled before. Idempotent; answered with
-    /// <see cref="PayeeChannelView"/> once journalled (on chain it is <see cref="ChannelPhase.Closing"/> until the escrow
-    /// has paid out), or with a <see cref="VoucherRefused"/>.
+    /// Closes the channel and stops accepting vouchers. The payee receives the amount of the final voucher, and the payer receives the rest of the deposit. The
+    /// final voucher must cover the spent and previously settled amounts. This command is idempotent. Replies with <see cref="PayeeChannelView"/> once
+    /// persisted, or with <see cref="VoucherRefused"/>. An on-chain channel stays in <see cref="ChannelPhase.Closing"/> until the escrow pays out.
     /// </summary>
-    /// <param name="ChannelId">The channel.</param>
-    /// <param name="PayerId">Who asks; the channel's payer, or this peer's own id.</param>
-    /// <param name="FinalVoucher">Null, from this peer only: settle what was accepted so far.</param>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="PayerId">The ID of the requester, which is either the channel's payer or this peer.</param>
+    /// <param name="FinalVoucher">The final voucher, or null to settle the amount accepted so far. Only this peer may pass null.</param>
     public sealed record Close(ChannelId ChannelId, PayerId PayerId, Voucher? FinalVoucher) : IPayeeChannelMessage
     {
-        /// <summary>What the payer knows to be given back, in micro-units; null: it does not say.</summary>
+        /// <summary>The total call refunds according to the payer, in micro-units, or null if the payer did not report a total.</summary>
         public ulong? CallRefundsMicro { get; init; }
     }
 
     /// <summary>
-    /// Looks at the escrow again, and journals what has changed there: top-ups, what was settled, that the payer asks to close,
-    /// that it is finalized. Answered with <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>.
+    /// Reads the channel's escrow state and persists any changes: top-ups, settlements, a close request from the payer, or finalization. Replies with
+    /// <see cref="PayeeChannelView"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Refresh(ChannelId ChannelId) : IPayeeChannelMessage;
 
-    /// <summary>What this peer can claim on chain. Answered with <see cref="HighestVoucher"/> or a <see cref="Refusal"/> CHANNEL_NOT_FOUND.</summary>
+    /// <summary>
+    /// Gets the highest voucher that this peer can claim on chain. Replies with <see cref="HighestVoucher"/>, or with a CHANNEL_NOT_FOUND
+    /// <see cref="Refusal"/>.
+    /// </summary>
     public sealed record GetHighestVoucher(ChannelId ChannelId) : IPayeeChannelMessage;
 
-    /// <summary>Answered with <see cref="PayeeChannelView"/>, or a <see cref="Refusal"/> CHANNEL_NOT_FOUND.</summary>
-    /// <param name="ChannelId">The channel.</param>
-    /// <param name="RequestId">Also tell of this request, if given.</param>
+    /// <summary>Gets the state of the channel. Replies with <see cref="PayeeChannelView"/>, or with a CHANNEL_NOT_FOUND <see cref="Refusal"/>.</summary>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="RequestId">The ID of a request whose payment status to include, if any.</param>
     public sealed record Get(ChannelId ChannelId, string? RequestId) : IPayeeChannelMessage;
 }
 
-/// <summary>The name of the EIP-712 domain of a channel's vouchers (version "1").</summary>
+/// <summary>The EIP-712 domain name of a channel's vouchers. The domain version is always "1".</summary>
 public enum ChannelDomain
 {
-    /// <summary><c>EVM Payment Channel</c> (draft-evm-session).</summary>
+    /// <summary>The <c>EVM Payment Channel</c> domain (draft-evm-session).</summary>
     Native,
 
-    /// <summary><c>Tempo Stream Channel</c> (mppx sessionLegacy).</summary>
+    /// <summary>The <c>Tempo Stream Channel</c> domain (mppx sessionLegacy).</summary>
     Legacy,
 }
 
-/// <summary>How far a channel's life is.</summary>
+/// <summary>The lifecycle phase of a channel.</summary>
 public enum ChannelPhase
 {
-    /// <summary>Vouchers count.</summary>
+    /// <summary>The channel accepts vouchers.</summary>
     Open,
 
-    /// <summary>No voucher counts any more; the final amount is fixed and not settled yet.</summary>
+    /// <summary>The channel no longer accepts vouchers. The final amount is fixed but not yet settled.</summary>
     Closing,
 
-    /// <summary>Settled, and the remainder refunded.</summary>
+    /// <summary>The channel is settled, and the rest of the deposit has been refunded.</summary>
     Closed,
 
-    /// <summary>Its deposit was used up and another channel has taken its place at its payer; what is left of it comes back by closing it.</summary>
+    /// <summary>The deposit was used up, and the payer switched to a new channel. Closing this channel refunds any remainder.</summary>
     Replaced,
 }
 
-/// <summary>The voucher counts.</summary>
-/// <param name="ChannelId">The channel.</param>
-/// <param name="RequestId">The request that it pays.</param>
+/// <summary>Confirms that the payee accepted a voucher.</summary>
+/// <param name="ChannelId">The channel ID.</param>
+/// <param name="RequestId">The ID of the request that the voucher pays for.</param>
 /// <param name="Accepted">The highest accepted cumulative amount.</param>
-/// <param name="Spent">What of it is used for requests.</param>
-/// <param name="Repeated">True when this very request was accepted before, or the voucher is not above what was: nothing was charged.</param>
-/// <param name="WasDelivered">True when it was served before.</param>
+/// <param name="Spent">The part of the accepted amount that has been spent on requests.</param>
+/// <param name="Repeated">Whether nothing was charged, because the same request was already accepted or the voucher did not exceed the accepted amount.</param>
+/// <param name="WasDelivered">Whether the request was already served.</param>
 public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool Repeated, bool WasDelivered)
 {
     /// <summary>
-    /// It was paid before the channel was last read from its journal: when nobody is serving it now, it may have been served
-    /// before a crash, and must not be again.
+    /// Whether the request was paid before the channel last recovered from its journal. If such a request is not currently running, it may have been served
+    /// before a crash and must not be served again.
     /// </summary>
     public bool IsFromBefore { get; init; }
 }
 
-/// <summary>The price of a failed request was given back.</summary>
-/// <param name="ChannelId">The channel.</param>
-/// <param name="RequestId">The request.</param>
-/// <param name="Amount">What is balance again.</param>
-/// <param name="Record">The record that was journalled with it.</param>
+/// <summary>Confirms that the price of a failed request was refunded.</summary>
+/// <param name="ChannelId">The channel ID.</param>
+/// <param name="RequestId">The ID of the failed request.</param>
+/// <param name="Amount">The amount returned to the balance.</param>
+/// <param name="Record">The signed refund record that was persisted.</param>
 public sealed record CallRefunded(ChannelId ChannelId, string RequestId, Amount Amount, byte[] Record);
 
-/// <summary>The voucher does not count; nothing changed.</summary>
-/// <param name="ChannelId">The channel.</param>
-/// <param name="Code">Out of <see cref="ErrorCodes"/>.</param>
-/// <param name="Message">What to do.</param>
-/// <param name="Standing">Where the channel stands, when it is the sender's.</param>
-/// <param name="Required">The cumulative amount that would do, when it was too little.</param>
+/// <summary>Reports that the payee rejected a voucher. The channel is unchanged.</summary>
+/// <param name="ChannelId">The channel ID.</param>
+/// <param name="Code">A code from <see cref="ErrorCodes"/>.</param>
+/// <param name="Message">A message that describes the failure and how to resolve it.</param>
+/// <param name="Standing">The current state of the channel. Set only if the sender is the channel's payer.</param>
+/// <param name="Required">The required cumulative amount, if the voucher was insufficient.</param>
 public sealed record VoucherRefused(ChannelId ChannelId, string Code, string Message, PayeeChannelView? Standing, Amount? Required = null);
 
-/// <summary>A payee's channel as callers see it.</summary>
+/// <summary>A snapshot of the payee's side of a channel.</summary>
 public sealed record PayeeChannelView(
     ChannelId ChannelId,
     PayerId PayerPeerId,
@@ -205,42 +205,42 @@ public sealed record PayeeChannelView(
     Amount RequestCost
 )
 {
-    /// <summary>How far its life is.</summary>
+    /// <summary>The lifecycle phase of the channel.</summary>
     public ChannelPhase Phase { get; init; }
 
-    /// <summary>The deposit lies in the escrow; otherwise it is on trust.</summary>
+    /// <summary>Whether the deposit is held in an on-chain escrow. If false, the channel is backed by credit.</summary>
     public bool OnChain { get; init; }
 
-    /// <summary>EIP-155 id of the vouchers' domain.</summary>
+    /// <summary>The EIP-155 chain ID in the vouchers' signing domain.</summary>
     public ulong ChainId { get; init; }
 
-    /// <summary>The payer has asked the escrow to close: unix seconds; 0: it has not.</summary>
+    /// <summary>The time at which the payer requested closure from the escrow, in Unix seconds, or 0 if closure was not requested.</summary>
     public ulong CloseRequestedAt { get; init; }
 
-    /// <summary>What was settled so far; final once closed.</summary>
+    /// <summary>The amount settled so far. The value is final once the channel is closed.</summary>
     public Amount Settled { get; init; }
 
-    /// <summary>What went back to the payer, once closed: deposit − settled.</summary>
+    /// <summary>The amount returned to the payer (the deposit minus the settled amount). Set when the channel is closed.</summary>
     public Amount Refunded { get; init; }
 
-    /// <summary>Prices of failed calls that were given back; not among what is spent.</summary>
+    /// <summary>The total refunded for failed calls. This amount is excluded from the spent amount.</summary>
     public Amount CallRefunds { get; init; }
 
-    /// <summary>The record by which the request's price was given back; null: it was not.</summary>
+    /// <summary>The refund record of the queried request, or null if the request was not refunded.</summary>
     public byte[]? RequestRefund { get; init; }
 
-    /// <summary>The request paid for a run that goes on: it may still fail.</summary>
+    /// <summary>Whether the queried request's tool is still running, and can therefore still fail.</summary>
     public bool RequestRunning { get; init; }
 
-    /// <summary>The request paid for a run that ended with this peer's process, before anyone was told how it went.</summary>
+    /// <summary>Whether this peer's process exited during the queried request's tool run, before the outcome was reported.</summary>
     public bool RequestLost { get; init; }
 }
 
-/// <summary>The highest voucher of a channel: what the payee can settle.</summary>
-/// <param name="ChannelId">The channel.</param>
-/// <param name="Terms">Its terms; without a salt when it was opened by what the chain has.</param>
-/// <param name="Voucher">The voucher, in token units; null: none was accepted.</param>
-/// <param name="SettledMicro">What was settled already, as far as this peer has seen.</param>
+/// <summary>The highest voucher of a channel, which determines the amount that the payee can settle.</summary>
+/// <param name="ChannelId">The channel ID.</param>
+/// <param name="Terms">The channel's terms. The salt is missing if the channel was opened from on-chain state.</param>
+/// <param name="Voucher">The voucher, with its amount in token base units, or null if no voucher was accepted.</param>
+/// <param name="SettledMicro">The amount that this peer has observed as settled, in micro-units.</param>
 /// <param name="OnChain">Whether the escrow holds the deposit.</param>
-/// <param name="Phase">How far its life is.</param>
+/// <param name="Phase">The lifecycle phase of the channel.</param>
 public sealed record HighestVoucher(ChannelId ChannelId, ChannelTerms Terms, Voucher? Voucher, ulong SettledMicro, bool OnChain, ChannelPhase Phase);

@@ -2,45 +2,44 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Contracts.Micropayments;
 
-/// <summary>Commands of the operation that moves what is left of a channel to another chain: settle here, open there.</summary>
+/// <summary>Commands that move a channel's remaining deposit to another chain, by settling the channel and opening a new one.</summary>
 public static class TransferCommands
 {
     /// <summary>
-    /// Closes a channel that this peer pays over, and opens one to the same payee on another chain with what came back. Journalled, and carried
-    /// on after a restart. The escrow refunds this peer's wallet on the first chain, and the new deposit comes out of its
-    /// wallet on the second: no token crosses by itself. Answered with <see cref="ChannelTransferView"/> once journalled, or a
-    /// <see cref="Refusal"/>; the same channel and chain is the same operation.
+    /// Closes an outgoing channel, then opens a channel to the same payee on another chain with a deposit equal to the refund. Tokens are not bridged. The
+    /// refund goes to this peer's wallet on the source chain, and the deposit comes from its wallet on the target chain. The transfer resumes after a restart,
+    /// and is idempotent for the same channel and chain. Replies with <see cref="ChannelTransferView"/> once persisted, or with a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Begin(ChannelId ChannelId, ulong ToChainId);
 
-    /// <summary>Answered with <see cref="ChannelTransferView"/>, or a <see cref="Refusal"/> NOT_FOUND.</summary>
+    /// <summary>Gets the status of a transfer. Replies with <see cref="ChannelTransferView"/>, or with a NOT_FOUND <see cref="Refusal"/>.</summary>
     public sealed record Get(ChannelId ChannelId);
 }
 
-/// <summary>How far a transfer is.</summary>
+/// <summary>The current step of a channel transfer.</summary>
 public enum TransferStep
 {
-    /// <summary>The channel is being closed on the first chain.</summary>
+    /// <summary>The original channel is being closed on the source chain.</summary>
     Closing,
 
-    /// <summary>It is closed, and the new one is being opened.</summary>
+    /// <summary>The original channel is closed, and the new channel is being opened.</summary>
     Opening,
 
-    /// <summary>The new channel is open at the payee.</summary>
+    /// <summary>The payee has confirmed the new channel.</summary>
     Done,
 
-    /// <summary>It ended where it was: see the error. What came back is in this peer's wallet.</summary>
+    /// <summary>The transfer stopped because of an error. Any refunded amount remains in this peer's wallet.</summary>
     Failed,
 }
 
-/// <summary>A transfer of a channel's remainder.</summary>
-/// <param name="ChannelId">The channel that is closed.</param>
-/// <param name="FromChainId">Its chain.</param>
-/// <param name="ToChainId">The other chain.</param>
-/// <param name="Step">How far it is.</param>
-/// <param name="Moved">What came back, and is the new deposit; zero until it is closed.</param>
-/// <param name="NewChannelId">The new channel, once open.</param>
-/// <param name="Error">Why it failed; or what keeps it.</param>
+/// <summary>The status of a channel transfer between chains.</summary>
+/// <param name="ChannelId">The ID of the original channel, which the transfer closes.</param>
+/// <param name="FromChainId">The EIP-155 ID of the source chain.</param>
+/// <param name="ToChainId">The EIP-155 ID of the target chain.</param>
+/// <param name="Step">The current step of the transfer.</param>
+/// <param name="Moved">The refunded amount, which becomes the new deposit. Zero until the original channel is closed.</param>
+/// <param name="NewChannelId">The ID of the new channel, or null until it is open.</param>
+/// <param name="Error">The reason that the transfer failed or is delayed.</param>
 public sealed record ChannelTransferView(
     ChannelId ChannelId,
     ulong FromChainId,

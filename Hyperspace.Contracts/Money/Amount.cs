@@ -3,75 +3,75 @@ using System.Globalization;
 namespace Hyperspace.Contracts.Money;
 
 /// <summary>
-/// An amount of money: a whole, never negative count of micro-units (6 decimals) of one currency. Amounts of
-/// different currencies don't mix, and no operation rounds, wraps or goes below zero: each throws instead.
+/// A non-negative amount of money in one currency, stored as an integer count of micro-units (6 decimal places). Operations throw instead of mixing currencies,
+/// rounding, overflowing or producing a negative result.
 /// </summary>
-/// <param name="MicroUnits">Millionths of the currency's unit.</param>
-/// <param name="Currency">The currency.</param>
+/// <param name="MicroUnits">The amount in millionths of the currency unit.</param>
+/// <param name="Currency">The currency of the amount.</param>
 public readonly record struct Amount(ulong MicroUnits, Currency Currency) : IComparable<Amount>
 {
-    /// <summary>Micro-units in one unit.</summary>
+    /// <summary>The number of micro-units in one currency unit.</summary>
     public const ulong Scale = 1_000_000;
 
-    /// <summary>Largest amount, in micro-units: 2^53 − 1, which every JSON reader holds exactly.</summary>
+    /// <summary>The maximum amount in micro-units: 2^53 − 1, the largest integer that every JSON parser represents exactly.</summary>
     public const ulong MaxMicroUnits = (1UL << 53) - 1;
 
-    /// <summary>Micro-units of USDC.</summary>
+    /// <summary>Creates a USDC amount from micro-units.</summary>
     public static Amount MicroUsdc(ulong microUnits) => new(microUnits, Currency.Usdc);
 
-    /// <summary>Nothing, in that currency.</summary>
+    /// <summary>Creates a zero amount in the given currency.</summary>
     public static Amount Zero(Currency currency) => new(0, currency);
 
-    /// <summary>True when there is nothing.</summary>
+    /// <summary>Whether the amount is zero.</summary>
     public bool IsZero => MicroUnits == 0;
 
-    /// <summary>The exact value in whole units.</summary>
+    /// <summary>Returns the exact value in currency units.</summary>
     public decimal ToDecimal() => MicroUnits / (decimal)Scale;
 
     /// <summary>
-    /// Reads a plain decimal string (<c>5</c>, <c>0.003</c>): no sign, exponent, leading zeros or more than 6
-    /// decimals. Returns false with a sentence otherwise.
+    /// Parses a plain decimal string, such as <c>5</c> or <c>0.003</c>. Returns false and an error message if the string has a sign, an exponent, leading zeros
+    /// or more than 6 decimal places.
     /// </summary>
     public static bool TryParse(string? text, Currency currency, out Amount amount, out string error) =>
         TryParse(text, currency, allowExponent: false, out amount, out error);
 
-    /// <summary>Reads the raw text of a JSON number; JSON writers may use an exponent (<c>1e-05</c>), so it is allowed here.</summary>
+    /// <summary>Parses the raw text of a JSON number. Exponents such as <c>1e-05</c> are allowed, because JSON writers may produce them.</summary>
     public static bool TryParseJsonNumber(string? rawText, Currency currency, out Amount amount, out string error) =>
         TryParse(rawText, currency, allowExponent: true, out amount, out error);
 
-    /// <summary>The sum.</summary>
-    /// <exception cref="InvalidOperationException">Two currencies.</exception>
-    /// <exception cref="OverflowException">Over <see cref="MaxMicroUnits"/>.</exception>
+    /// <summary>Adds two amounts.</summary>
+    /// <exception cref="InvalidOperationException">The currencies differ.</exception>
+    /// <exception cref="OverflowException">The sum exceeds <see cref="MaxMicroUnits"/>.</exception>
     public static Amount operator +(Amount a, Amount b)
     {
         var sum = checked(a.MicroUnits + b.Same(a).MicroUnits);
-        return sum <= MaxMicroUnits ? new Amount(sum, a.Currency) : throw new OverflowException("The sum is over the largest amount.");
+        return sum <= MaxMicroUnits ? new Amount(sum, a.Currency) : throw new OverflowException("The sum exceeds the maximum amount.");
     }
 
-    /// <summary>The difference.</summary>
-    /// <exception cref="InvalidOperationException">Two currencies.</exception>
-    /// <exception cref="OverflowException">It would be negative.</exception>
+    /// <summary>Subtracts one amount from another.</summary>
+    /// <exception cref="InvalidOperationException">The currencies differ.</exception>
+    /// <exception cref="OverflowException">The result would be negative.</exception>
     public static Amount operator -(Amount a, Amount b) => new(checked(a.MicroUnits - b.Same(a).MicroUnits), a.Currency);
 
-    /// <summary>Comparison within one currency.</summary>
+    /// <summary>Compares two amounts in the same currency.</summary>
     public static bool operator <(Amount a, Amount b) => a.CompareTo(b) < 0;
 
-    /// <summary>Comparison within one currency.</summary>
+    /// <summary>Compares two amounts in the same currency.</summary>
     public static bool operator >(Amount a, Amount b) => a.CompareTo(b) > 0;
 
-    /// <summary>Comparison within one currency.</summary>
+    /// <summary>Compares two amounts in the same currency.</summary>
     public static bool operator <=(Amount a, Amount b) => a.CompareTo(b) <= 0;
 
-    /// <summary>Comparison within one currency.</summary>
+    /// <summary>Compares two amounts in the same currency.</summary>
     public static bool operator >=(Amount a, Amount b) => a.CompareTo(b) >= 0;
 
     /// <inheritdoc/>
     public int CompareTo(Amount other) => MicroUnits.CompareTo(other.Same(this).MicroUnits);
 
-    /// <summary>The exact decimal, without trailing zeros: <c>0.003</c>.</summary>
+    /// <summary>Formats the exact value without trailing zeros, such as <c>0.003</c>.</summary>
     public string ToDecimalString() => ToDecimal().ToString("0.######", CultureInfo.InvariantCulture);
 
-    /// <summary><c>0.003 USDC</c>.</summary>
+    /// <summary>Formats the value with its currency code, such as <c>0.003 USDC</c>.</summary>
     public override string ToString() => $"{ToDecimalString()} {Currency}";
 
     private static bool TryParse(string? text, Currency currency, bool allowExponent, out Amount amount, out string error)
@@ -80,13 +80,13 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
         error = "";
         if (string.IsNullOrEmpty(text) || text.Length > 40)
         {
-            error = "An amount is a decimal number such as 5 or 0.003.";
+            error = "Invalid amount: expected a decimal number such as 5 or 0.003.";
             return false;
         }
 
         if (text[0] == '-')
         {
-            error = $"The amount {text} is negative; use zero or more.";
+            error = $"The amount {text} is negative. Specify zero or a positive amount.";
             return false;
         }
 
@@ -94,20 +94,20 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
         var leadingZero = text.Length > 1 && text[0] == '0' && char.IsAsciiDigit(text[1]);
         if (leadingZero || text[0] == '.' || text[^1] == '.' || !decimal.TryParse(text, style, CultureInfo.InvariantCulture, out var value))
         {
-            error = $"'{text}' is not an amount; write a decimal number such as 5 or 0.003.";
+            error = $"Invalid amount '{text}': expected a decimal number such as 5 or 0.003.";
             return false;
         }
 
-        // decimal.TryParse rounds past 28 digits; a value that small or that long has more than 6 decimals anyway.
+        // decimal.TryParse rounds after 28 digits, so also check the text. Any value that it rounds has more than 6 decimal places.
         if (HasMoreThanSixDecimals(text, allowExponent) || value * Scale != decimal.Truncate(value * Scale))
         {
-            error = $"The amount {text} has more than 6 decimals; money is counted in millionths.";
+            error = $"The amount {text} has more than 6 decimal places. Round it to a multiple of 0.000001.";
             return false;
         }
 
         if (value * Scale > MaxMicroUnits)
         {
-            error = $"The amount {text} is over the largest one, {MaxMicroUnits / (decimal)Scale}.";
+            error = $"The amount {text} exceeds the maximum of {MaxMicroUnits / (decimal)Scale}.";
             return false;
         }
 
@@ -136,5 +136,5 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
         return decimals - (long)exponent > 6;
     }
 
-    private Amount Same(Amount other) => Currency == other.Currency ? this : throw new InvalidOperationException($"{Currency} and {other.Currency} don't mix.");
+    private Amount Same(Amount other) => Currency == other.Currency ? this : throw new InvalidOperationException($"Cannot combine amounts in different currencies: {Currency} and {other.Currency}.");
 }

@@ -2,34 +2,34 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Hyperspace.Contracts.Money;
 
-/// <summary>A currency's code: 2 to 12 of <c>A–Z 0–9</c>, as <c>USDC</c>.</summary>
+/// <summary>A currency code of 2 to 12 uppercase letters or digits, such as <c>USDC</c>.</summary>
 public readonly record struct Currency
 {
     private readonly string? _code;
 
     private Currency(string code) => _code = code;
 
-    /// <summary>The default currency of a peer.</summary>
+    /// <summary>USDC, the default currency of a peer.</summary>
     public static Currency Usdc { get; } = new("USDC");
 
-    /// <summary>The code.</summary>
+    /// <summary>The currency code as a string.</summary>
     public string Code => _code ?? Usdc._code!;
 
-    /// <summary>Reads a code.</summary>
-    /// <exception cref="FormatException">Not 2 to 12 of <c>A–Z 0–9</c>.</exception>
+    /// <summary>Parses a currency code.</summary>
+    /// <exception cref="FormatException">The code does not consist of 2 to 12 uppercase letters or digits.</exception>
     public static Currency Parse(string code) =>
         TryParse(code, out var currency)
             ? currency.Value
-            : throw new FormatException($"'{code}' is not a currency code: use 2 to 12 capital letters or digits, as in USDC.");
+            : throw new FormatException($"Invalid currency code '{code}': expected 2 to 12 uppercase letters or digits, such as USDC.");
 
-    /// <summary>As <see cref="Parse"/>, without throwing.</summary>
+    /// <summary>Parses a currency code like <see cref="Parse"/>, but returns false instead of throwing.</summary>
     public static bool TryParse(string? code, [NotNullWhen(true)] out Currency? currency)
     {
         currency = code is { Length: >= 2 and <= 12 } && code.All(c => char.IsAsciiLetterUpper(c) || char.IsAsciiDigit(c)) ? new Currency(code) : null;
         return currency is not null;
     }
 
-    /// <summary>Equality by code; the default value is USDC.</summary>
+    /// <summary>Compares currencies by code. The default value of this type equals USDC.</summary>
     public bool Equals(Currency other) => Code == other.Code;
 
     /// <inheritdoc/>

@@ -2,14 +2,14 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Contracts.SelfImproving;
 
-/// <summary>A message for what this peer knows of one task type; the type names the entity.</summary>
+/// <summary>A message for the entity that holds this peer's learning data for one task type. The task type is the entity ID.</summary>
 public interface ITaskTypeMessage
 {
-    /// <summary>1 to 64 of <c>a–z 0–9 . _ -</c>, beginning with a letter or digit.</summary>
+    /// <summary>The task type: 1 to 64 characters from <c>a–z 0–9 . _ -</c>, starting with a letter or digit.</summary>
     string TaskType { get; }
 }
 
-/// <summary>A step of a run, as it is shared.</summary>
+/// <summary>A step of a run, in the form that is shared with other peers.</summary>
 public sealed record TrajectoryStepView(
     string Kind,
     string Name,
@@ -22,15 +22,15 @@ public sealed record TrajectoryStepView(
     string? Error
 );
 
-/// <summary>A run that some peer recorded and signed.</summary>
-/// <param name="TrajectoryId">Hash of its envelope.</param>
-/// <param name="PeerId">Its author.</param>
-/// <param name="TaskType">The task type.</param>
-/// <param name="Input">What was asked.</param>
-/// <param name="Steps">What was done.</param>
-/// <param name="Output">What came out.</param>
-/// <param name="Reward">0 to 1.</param>
-/// <param name="RecordedAt">When (the author's clock).</param>
+/// <summary>A run that a peer recorded and signed.</summary>
+/// <param name="TrajectoryId">The trajectory ID, which is the hash of the run's envelope.</param>
+/// <param name="PeerId">The author's peer ID.</param>
+/// <param name="TaskType">The task type of the run.</param>
+/// <param name="Input">The input of the run.</param>
+/// <param name="Steps">The steps of the run.</param>
+/// <param name="Output">The output of the run.</param>
+/// <param name="Reward">The reward of the run, from 0 to 1.</param>
+/// <param name="RecordedAt">The time at which the run was recorded, by the author's clock.</param>
 public sealed record TrajectoryView(
     string TrajectoryId,
     string PeerId,
@@ -42,152 +42,166 @@ public sealed record TrajectoryView(
     DateTimeOffset RecordedAt
 )
 {
-    /// <summary>The failed run that it repairs; null when it is no repair.</summary>
+    /// <summary>The trajectory ID of the failed run that this run repairs, or null if this run is not a repair.</summary>
     public string? Repairs { get; init; }
 
-    /// <summary>Runs that its goal had taken the author, this one included; 0: not counted.</summary>
+    /// <summary>The number of attempts that the author had made at this goal, including this run, or 0 if attempts were not counted.</summary>
     public int Tries { get; init; }
 
-    /// <summary>How many of them went well.</summary>
+    /// <summary>The number of the author's attempts at this goal that succeeded.</summary>
     public int Successes { get; init; }
 
-    /// <summary>Bytes of the whole run when the author's record of it is shortened; else 0.</summary>
+    /// <summary>The size of the complete run in bytes if the author's record is truncated, or 0 if the record is complete.</summary>
     public long BodyBytes { get; init; }
 }
 
-/// <summary>Messages about trajectories.</summary>
+/// <summary>Commands for trajectories and playbooks.</summary>
 public static class TrajectoryCommands
 {
-    /// <summary>Signs, journals and gossips a run. Follows the task type. Answered with <see cref="TrajectoryRecorded"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Signs, persists and gossips a run, and follows its task type. Replies with <see cref="TrajectoryRecorded"/> or a <see cref="Refusal"/>.
+    /// </summary>
     public sealed record Record(string TaskType, string? Input, IReadOnlyList<TrajectoryStepView> Steps, string? Output, double Reward, string? SessionId)
         : ITaskTypeMessage
     {
-        /// <summary>The failed run of the same goal that this one repairs: it is kept apart and never counts as an independent success.</summary>
+        /// <summary>
+        /// The trajectory ID of a failed run with the same goal that this run repairs. A repair is tracked separately and never counts as an independent
+        /// success.
+        /// </summary>
         public string? Repairs { get; init; }
 
-        /// <summary>The context that was handed out for the run: what was in it is credited with the outcome, once.</summary>
+        /// <summary>The ID of the context that was provided for the run. The items in that context are credited with the run's outcome once.</summary>
         public string? ContextId { get; init; }
     }
 
-    /// <summary>What recording would share; nothing is recorded. Answered with <see cref="TrajectoryPreview"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Previews the data that recording a run would share, without recording anything. Replies with <see cref="TrajectoryPreview"/> or a <see cref="Refusal"/>.
+    /// </summary>
     public sealed record Preview(Record Run) : ITaskTypeMessage
     {
         /// <inheritdoc/>
         public string TaskType => Run.TaskType;
     }
 
-    /// <summary>What is worth practising next. Answered with <see cref="CurriculumView"/>.</summary>
+    /// <summary>Gets the recommended goals to practice next. Replies with <see cref="CurriculumView"/>.</summary>
     public sealed record Curriculum(string TaskType, int Limit) : ITaskTypeMessage;
 
     /// <summary>
-    /// Follows a task type from now on, over restarts; asks neighbours for what they have. Answered with <see cref="TaskTypeFollowed"/> or
-    /// a <see cref="Refusal"/>.
+    /// Follows a task type and requests its records from connected peers. The subscription persists across restarts. Replies with
+    /// <see cref="TaskTypeFollowed"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Follow(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>The best runs, nearest to the input first. Answered with <see cref="TrajectoryMatches"/>.</summary>
+    /// <summary>Gets the best runs, ordered by similarity to the input. Replies with <see cref="TrajectoryMatches"/>.</summary>
     public sealed record Query(string TaskType, string? Input, int Limit) : ITaskTypeMessage;
 
     /// <summary>
-    /// One kept run; a shortened one is made whole from peers when <paramref name="Full"/> is asked for. Answered with
+    /// Gets a stored run. If the run is truncated and <paramref name="Full"/> is true, fetches the complete run from other peers. Replies with
     /// <see cref="TrajectoryFound"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Get(string TaskType, string TrajectoryId, bool Full) : ITaskTypeMessage;
 
-    /// <summary>Hands over a run's outcome to the playbook. Answered with <see cref="BulletsReflected"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="TaskType">The task type.</param>
-    /// <param name="Execution">The run: a trajectory id, or free JSON or text.</param>
-    /// <param name="Success">The outcome.</param>
-    /// <param name="Insights">What was learnt, a sentence each.</param>
+    /// <summary>Adds a run's outcome and insights to the playbook. Replies with <see cref="BulletsReflected"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="TaskType">The task type of the run.</param>
+    /// <param name="Execution">The run, as a trajectory ID or as free-form JSON or text.</param>
+    /// <param name="Success">Whether the run succeeded.</param>
+    /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
     public sealed record Reflect(string TaskType, string? Execution, bool Success, IReadOnlyList<string> Insights) : ITaskTypeMessage;
 
-    /// <summary>Answered with <see cref="PlaybookView"/>.</summary>
+    /// <summary>Gets the playbook of a task type. Replies with <see cref="PlaybookView"/>.</summary>
     public sealed record GetPlaybook(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>What the next run should know; follows the task type. Answered with <see cref="LearningContext"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Gets the bullets and exemplars for the next run, and follows the task type. Replies with <see cref="LearningContext"/> or a <see cref="Refusal"/>.
+    /// </summary>
     public sealed record GetContext(string TaskType, string? Input, int Limit) : ITaskTypeMessage
     {
-        /// <summary>Most tokens (o200k) of its texts; null: unbounded.</summary>
+        /// <summary>The maximum size of the context's text in tokens (o200k encoding), or null for no limit.</summary>
         public int? TokenBudget { get; init; }
 
-        /// <summary>The session that the run will be recorded with: its outcome credits the context, as its id does.</summary>
+        /// <summary>
+        /// The ID of the session that the run will be recorded with. A run recorded with this session credits the context, just like a run recorded with the
+        /// context ID.
+        /// </summary>
         public string? SessionId { get; init; }
     }
 }
 
-/// <summary>The run is signed, journalled and on its way.</summary>
+/// <summary>Confirms that a run was signed and persisted, and is being published.</summary>
 public sealed record TrajectoryRecorded(string TrajectoryId);
 
-/// <summary>Something that is taken out of a run before it leaves the peer.</summary>
-/// <param name="Field">Where, as <c>steps[0].input</c>.</param>
-/// <param name="Kind">What, as "email"; the placeholder there names it.</param>
-/// <param name="Count">How often.</param>
+/// <summary>A redaction that is applied to a run before it leaves this peer.</summary>
+/// <param name="Field">The path of the redacted field, such as <c>steps[0].input</c>.</param>
+/// <param name="Kind">The kind of secret, such as "email". The kind also appears in the placeholder.</param>
+/// <param name="Count">The number of redacted occurrences.</param>
 public sealed record Replacement(string Field, string Kind, int Count);
 
-/// <summary>What recording a run would share; nothing was recorded.</summary>
-/// <param name="Run">The run as others would see it; without an id, since it is not signed.</param>
-/// <param name="Replacements">What was taken out.</param>
-/// <param name="Bytes">Bytes of the run before the envelope around it.</param>
-/// <param name="BodyByHash">True when texts travel apart from the gossiped record and are fetched by their hash.</param>
+/// <summary>A preview of the data that recording a run would share.</summary>
+/// <param name="Run">The run as other peers would see it. The run has no ID because it is not signed.</param>
+/// <param name="Replacements">The redactions that were applied.</param>
+/// <param name="Bytes">The size of the run in bytes, excluding its envelope.</param>
+/// <param name="BodyByHash">Whether the run's text is omitted from the gossiped record and fetched separately by hash.</param>
 public sealed record TrajectoryPreview(TrajectoryView Run, IReadOnlyList<Replacement> Replacements, int Bytes, bool BodyByHash);
 
-/// <summary>A goal that is worth practising.</summary>
-/// <param name="Goal">What runs that were asked the same thing share: a hash.</param>
-/// <param name="Input">What is asked, as one of the runs was asked it.</param>
-/// <param name="SuccessRate">0.3 to 0.8: how often it went well, by the runs that count at this peer.</param>
-/// <param name="Attempts">Runs that it took the peers that count.</param>
-/// <param name="Value">0 to 1: highest where success and failure are as likely.</param>
-/// <param name="Why">A sentence.</param>
+/// <summary>A goal that is recommended for practice.</summary>
+/// <param name="Goal">The hash that identifies the goal. Runs with the same input have the same hash.</param>
+/// <param name="Input">The input of one of the goal's runs.</param>
+/// <param name="SuccessRate">The success rate among the runs that this peer trusts, from 0.3 to 0.8.</param>
+/// <param name="Attempts">The number of attempts by trusted peers.</param>
+/// <param name="Value">The value of practicing the goal, from 0 to 1. The value is highest when success and failure are equally likely.</param>
+/// <param name="Why">A sentence that explains the recommendation.</param>
 public sealed record CurriculumGoal(string Goal, string Input, double SuccessRate, long Attempts, double Value, string Why)
 {
     /// <summary>
-    /// Its newest failed run that no repair that went well names yet: what to name as <see cref="TrajectoryCommands.Record.Repairs"/>; null
-    /// when there is none.
+    /// The ID of the goal's newest failed run that has no successful repair, or null if there is no such run. Use this ID as
+    /// <see cref="TrajectoryCommands.Record.Repairs"/>.
     /// </summary>
     public string? Failed { get; init; }
 }
 
-/// <summary>What is worth practising next, the most worth first.</summary>
+/// <summary>The recommended goals to practice next, most valuable first.</summary>
 public sealed record CurriculumView(string TaskType, IReadOnlyList<CurriculumGoal> Goals);
 
-/// <summary>The peer follows the task type.</summary>
+/// <summary>Confirms that this peer follows a task type.</summary>
 public sealed record TaskTypeFollowed(string TaskType);
 
-/// <summary>Runs that match.</summary>
+/// <summary>The runs that match a query.</summary>
 public sealed record TrajectoryMatches(IReadOnlyList<TrajectoryView> Trajectories);
 
-/// <summary>A kept run.</summary>
-/// <param name="Run">The run.</param>
-/// <param name="Full">False when its texts are shortened.</param>
+/// <summary>A stored run that was requested by ID.</summary>
+/// <param name="Run">The requested run.</param>
+/// <param name="Full">Whether the run is complete. If false, its strings are truncated.</param>
 public sealed record TrajectoryFound(TrajectoryView Run, bool Full);
 
-/// <summary>A playbook's line.</summary>
-/// <param name="Id">Hash of task type, section and text: the same on every peer.</param>
-/// <param name="Section">A heading such as "tools", "providers", "parameters", "pitfalls", "strategies", "insights".</param>
-/// <param name="Text">What to do, a sentence.</param>
-/// <param name="Helpful">Sum of the counters of all peers whose word counts at this peer.</param>
-/// <param name="Harmful">As above.</param>
-/// <param name="Score">0 to 1: how often it helps, by what counts at this peer; ½ when nothing does.</param>
-/// <param name="Sources">Ids of the runs that it came from; of the signed reflection itself when that named no run.</param>
-/// <param name="Authors">Peers that ran or reflected it and whose word counts at this peer; 0 when only strangers did.</param>
+/// <summary>A playbook entry: one sentence of advice with its usage counters.</summary>
+/// <param name="Id">The bullet ID, which is a hash of the task type, section and text. The ID is the same on every peer.</param>
+/// <param name="Section">The playbook section, such as "tools", "providers", "parameters", "pitfalls", "strategies" or "insights".</param>
+/// <param name="Text">The advice, as one sentence.</param>
+/// <param name="Helpful">The sum of the helpful counters of all trusted peers.</param>
+/// <param name="Harmful">The sum of the harmful counters of all trusted peers.</param>
+/// <param name="Score">
+/// An estimate of how often the bullet helps, from 0 to 1, based on trusted evidence. The score is 0.5 if there is no such evidence.
+/// </param>
+/// <param name="Sources">The IDs of the runs that the bullet was learned from. A reflection that refers to no run contributes its own ID.</param>
+/// <param name="Authors">The number of trusted peers whose runs or reflections produced the bullet, or 0 if only strangers did.</param>
 public sealed record BulletView(string Id, string Section, string Text, ulong Helpful, ulong Harmful, double Score, IReadOnlyList<string> Sources, int Authors)
 {
-    /// <summary>When the first evidence of it was signed that is still kept, by its author's clock.</summary>
+    /// <summary>The time at which the oldest retained evidence for the bullet was signed, by its author's clock.</summary>
     public DateTimeOffset? LearntAt { get; init; }
 }
 
-/// <summary>The bullets that a reflection added or strengthened.</summary>
+/// <summary>The bullets that a reflection added or reinforced.</summary>
 public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets);
 
-/// <summary>A task type's playbook, best first.</summary>
+/// <summary>The playbook of a task type, with the best bullets first.</summary>
 public sealed record PlaybookView(string TaskType, IReadOnlyList<BulletView> Bullets);
 
-/// <summary>Bullets and exemplars for the next run.</summary>
+/// <summary>The bullets and exemplars for the next run.</summary>
 public sealed record LearningContext(string TaskType, IReadOnlyList<BulletView> Bullets, IReadOnlyList<TrajectoryView> Exemplars)
 {
-    /// <summary>Names it when the run is recorded.</summary>
+    /// <summary>The context ID to pass when the run is recorded.</summary>
     public string ContextId { get; init; } = "";
 
-    /// <summary>Tokens (o200k) of the texts of bullets and exemplars.</summary>
+    /// <summary>The size of the bullets and exemplars, in tokens (o200k encoding).</summary>
     public int Tokens { get; init; }
 }

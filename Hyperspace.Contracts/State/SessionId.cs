@@ -1,10 +1,10 @@
 namespace Hyperspace.Contracts.State;
 
-/// <summary>Names a session on its peer, as <c>ses_…</c>.</summary>
-/// <param name="Value">The text, as in the API and in journals.</param>
+/// <summary>The ID of a session, such as <c>ses_…</c>. The ID is local to its peer.</summary>
+/// <param name="Value">The string form used in the API and in journals.</param>
 public readonly record struct SessionId(string Value)
 {
-    /// <summary>The text; null for no session.</summary>
+    /// <summary>Converts a string to a session ID. Returns null if the string is null.</summary>
     public static SessionId? Of(string? text) => text is null ? null : new SessionId(text);
 
     /// <inheritdoc/>

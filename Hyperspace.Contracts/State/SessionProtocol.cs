@@ -3,132 +3,143 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Contracts.State;
 
-/// <summary>A message for one session; the shard region routes by its id.</summary>
+/// <summary>A message for one session. The shard region routes the message by session ID.</summary>
 public interface ISessionMessage
 {
-    /// <summary>The session's id.</summary>
+    /// <summary>The session ID.</summary>
     SessionId SessionId { get; }
 }
 
-/// <summary>Commands of a session. Each is answered with <see cref="SessionView"/>, a reply named below, or a <see cref="Refusal"/>.</summary>
+/// <summary>Commands for a session. Each command receives <see cref="SessionView"/>, another documented reply, or a <see cref="Refusal"/>.</summary>
 public static class SessionCommands
 {
-    /// <summary>Begins a session; idempotent for the same id and terms. Answered with <see cref="SessionView"/>.</summary>
-    /// <param name="SessionId">A new id.</param>
-    /// <param name="AgentId">Whose session it is, if told.</param>
-    /// <param name="Max">The whole budget.</param>
-    /// <param name="Context">Free JSON that comes back with the session.</param>
+    /// <summary>Starts a session. This command is idempotent for the same ID and parameters. Replies with <see cref="SessionView"/>.</summary>
+    /// <param name="SessionId">The ID of the new session.</param>
+    /// <param name="AgentId">The ID of the agent that owns the session, if specified.</param>
+    /// <param name="Max">The total budget of the session.</param>
+    /// <param name="Context">Arbitrary JSON to store and return with the session.</param>
     public sealed record Begin(SessionId SessionId, string? AgentId, Amount Max, string? Context) : ISessionMessage;
 
     /// <summary>
-    /// First phase: sets an amount aside. Answered with <see cref="Reserved"/> or a refusal (BUDGET_EXCEEDED,
-    /// SESSION_ENDED, SESSION_NOT_FOUND). Idempotent for the same reservation id and amount.
+    /// Reserves budget for an operation (phase one). Replies with <see cref="Reserved"/> or a refusal (BUDGET_EXCEEDED, SESSION_ENDED or SESSION_NOT_FOUND).
+    /// This command is idempotent for the same reservation ID and amount.
     /// </summary>
-    /// <param name="SessionId">The session.</param>
-    /// <param name="ReservationId">Names the reservation; also the payment's request id.</param>
-    /// <param name="Amount">What to set aside.</param>
-    /// <param name="Operation">What it is for, for the trace.</param>
-    /// <param name="ChannelKey">The payer channel that may pay it, so that a reservation found open after a crash can be completed; null when
-    /// no payment is made.</param>
-    /// <param name="InputHash">A hash of the operation's input, so that the guard sees an agent that repeats one failing call; null when it
-    /// should not look.</param>
+    /// <param name="SessionId">The session ID.</param>
+    /// <param name="ReservationId">The reservation ID, which is also the request ID of the payment.</param>
+    /// <param name="Amount">The amount to reserve.</param>
+    /// <param name="Operation">The name of the operation, for the trace.</param>
+    /// <param name="ChannelKey">
+    /// The key of the payer channel that may pay, or null if no payment is made. The session uses the key to complete an open reservation after a crash.
+    /// </param>
+    /// <param name="InputHash">
+    /// A hash of the operation's input, which lets the guard detect an agent that repeats a failing call. Null disables loop detection.
+    /// </param>
     public sealed record Reserve(SessionId SessionId, string ReservationId, Amount Amount, string Operation, string? ChannelKey, string? InputHash = null)
         : ISessionMessage
     {
-        /// <summary>The caller's name for this one operation: CONFLICT while and after another reservation has it; see <see cref="Recall"/>.</summary>
+        /// <summary>
+        /// The caller's idempotency key for the operation. The command fails with CONFLICT if an open or completed reservation already uses the key. See
+        /// <see cref="Recall"/>.
+        /// </summary>
         public string? IdempotencyKey { get; init; }
     }
 
     /// <summary>
-    /// What became of the operation that has this idempotency key? Answered with <see cref="Recalled"/>, when it is under way once it is
-    /// completed; with CONFLICT when the key is another operation's or another input's.
+    /// Looks up the operation that used an idempotency key. Replies with <see cref="Recalled"/>, waiting first if the operation is in flight. Fails with
+    /// CONFLICT if the key was used for a different operation or input.
     /// </summary>
     public sealed record Recall(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ISessionMessage;
 
     /// <summary>
-    /// Second phase: the operation cost <paramref name="Cost"/> (at most what was reserved). Answered with <see cref="SessionView"/>, which has
-    /// the step unless it was there before; idempotent.
+    /// Commits a reservation (phase two) and charges <paramref name="Cost"/>, which cannot exceed the reserved amount. This command is idempotent. Replies with
+    /// a <see cref="SessionView"/> that contains the step if it was newly added.
     /// </summary>
     public sealed record Commit(SessionId SessionId, string ReservationId, Amount Cost, TraceStep Step) : ISessionMessage
     {
         /// <summary>
-        /// The payee may still give the cost back, because how the operation ended is not known. The payer channel of the reservation is
-        /// asked until it knows; a refund is budget again.
+        /// Whether the payee may still refund the cost, because the operation's outcome is unknown. If true, the session polls the reservation's payer channel
+        /// until the outcome is known, and returns any refund to the budget.
         /// </summary>
         public bool MayBeRefunded { get; init; }
 
-        /// <summary>What the operation gave: kept for <see cref="Recall"/> unless it is large. Null: it is lost.</summary>
+        /// <summary>
+        /// The result of the operation, or null if the result was lost. The result is stored for <see cref="Recall"/> unless it is too large.
+        /// </summary>
         public KeptAnswer? Answer { get; init; }
     }
 
-    /// <summary>Second phase: the operation cost nothing. Answered with <see cref="SessionView"/>; idempotent.</summary>
+    /// <summary>Releases a reservation without charging it (phase two). This command is idempotent. Replies with <see cref="SessionView"/>.</summary>
     public sealed record Release(SessionId SessionId, string ReservationId, TraceStep Step) : ISessionMessage
     {
-        /// <summary>The operation may have been carried out, so its idempotency key stays taken. Else it is free again.</summary>
+        /// <summary>Whether the operation may have been executed. If true, its idempotency key stays in use. If false, the key can be reused.</summary>
         public bool MayHaveRun { get; init; }
     }
 
     /// <summary>
-    /// Second phase, when nobody can tell what became of the payment: the session asks the reservation's payer channel until that knows, and
-    /// commits or releases by its answer. Answered with <see cref="SessionView"/> at once.
+    /// Completes a reservation whose payment outcome is unknown (phase two). The session polls the reservation's payer channel until the outcome is known, then
+    /// commits or releases the reservation. Replies immediately with <see cref="SessionView"/>.
     /// </summary>
     public sealed record Resolve(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// The payer channel has heard that an operation's price came back: a session that still waits for that asks it now, and not when its next look is
-    /// due. Changes nothing while the operation's caller has yet to commit or release it. Nobody waits for an answer.
+    /// Notifies a session that the payer channel received a refund. A session that is waiting for the refund queries the channel immediately instead of at its
+    /// next poll. Has no effect until the caller has committed or released the reservation. The sender does not wait for a reply.
     /// </summary>
     public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// What a completed operation gave has been found after all: replaces the trace's step, but for its cost, and is kept for
-    /// <see cref="Recall"/>. Answered with <see cref="SessionView"/>; does nothing when its answer is known.
+    /// Stores the recovered result of a completed operation for <see cref="Recall"/>, and replaces the operation's trace step except for its cost. Has no
+    /// effect if the result is already known. Replies with <see cref="SessionView"/>.
     /// </summary>
     public sealed record Restore(SessionId SessionId, string IdempotencyKey, TraceStep Step, KeptAnswer Answer) : ISessionMessage;
 
-    /// <summary>Would an operation of that cost be allowed now? Answered with <see cref="GuardVerdict"/>; changes nothing.</summary>
+    /// <summary>
+    /// Checks whether the session currently allows an operation with the given cost, without changing any state. Replies with <see cref="GuardVerdict"/>.
+    /// </summary>
     public sealed record Check(SessionId SessionId, string Operation, Amount EstimatedCost) : ISessionMessage;
 
     /// <summary>
-    /// Ends the session; idempotent (the first result stays). Open reservations are still committed or released. Answered with
+    /// Ends the session. Open reservations can still be committed or released. This command is idempotent, and the first result is retained. Replies with
     /// <see cref="SessionView"/>.
     /// </summary>
     public sealed record End(SessionId SessionId, string? Result) : ISessionMessage;
 
-    /// <summary>Answered with <see cref="SessionView"/> with its trace.</summary>
+    /// <summary>Gets the session, including its trace. Replies with <see cref="SessionView"/>.</summary>
     public sealed record Get(SessionId SessionId) : ISessionMessage;
 }
 
-/// <summary>The amount is set aside.</summary>
+/// <summary>Confirms that an amount was reserved from the session's budget.</summary>
 public sealed record Reserved(SessionId SessionId, string ReservationId, Amount Amount, Amount Remaining);
 
-/// <summary>What a session knows of an idempotency key.</summary>
-/// <param name="SessionId">The session.</param>
-/// <param name="ReservationId">The reservation that has the key; null: none has, and it may be used.</param>
-/// <param name="Amount">What was reserved.</param>
-/// <param name="Cost">What it cost.</param>
-/// <param name="ChannelKey">The payer channel that it was reserved for.</param>
-/// <param name="Answer">What it gave; null: that is lost; without outcome: it ended, and its answer was too large to be kept.</param>
+/// <summary>The result of looking up an idempotency key in a session.</summary>
+/// <param name="SessionId">The session ID.</param>
+/// <param name="ReservationId">The ID of the reservation that used the key, or null if the key is unused.</param>
+/// <param name="Amount">The amount that was reserved.</param>
+/// <param name="Cost">The cost of the operation.</param>
+/// <param name="ChannelKey">The key of the payer channel for which the amount was reserved.</param>
+/// <param name="Answer">
+/// The stored result, or null if the result was lost. A result without an outcome means that the operation completed but its output was too large to store.
+/// </param>
 public sealed record Recalled(SessionId SessionId, string? ReservationId, Amount Amount, Amount Cost, string? ChannelKey, KeptAnswer? Answer);
 
-/// <summary>Guard's answer.</summary>
-/// <param name="Allowed">Whether the operation may go on.</param>
-/// <param name="Code">A stable code when it may not.</param>
-/// <param name="Reason">A sentence when it may not.</param>
-/// <param name="Remaining">What is neither spent nor reserved.</param>
+/// <summary>The guard's decision on whether a session allows an operation.</summary>
+/// <param name="Allowed">Whether the operation may proceed.</param>
+/// <param name="Code">A stable error code, if the operation is rejected.</param>
+/// <param name="Reason">The error message, if the operation is rejected.</param>
+/// <param name="Remaining">The budget that is neither spent nor reserved.</param>
 public sealed record GuardVerdict(bool Allowed, string? Code, string? Reason, Amount Remaining);
 
-/// <summary>One step of a session's trace. The session numbers the steps.</summary>
-/// <param name="Index">Position in the trace; the sender leaves 0.</param>
-/// <param name="Kind">"tool", "guard", ….</param>
-/// <param name="Name">The tool's id or the operation.</param>
-/// <param name="StartedAt">When it began (UTC).</param>
-/// <param name="Duration">How long it took.</param>
-/// <param name="Cost">What it cost.</param>
-/// <param name="Ok">Whether it did what was asked.</param>
-/// <param name="Error">Why not: a code and a sentence.</param>
-/// <param name="Input">JSON or text, cut to a bounded length.</param>
-/// <param name="Output">JSON or text, cut to a bounded length.</param>
+/// <summary>An operation recorded in a session's trace. The session assigns the step's index.</summary>
+/// <param name="Index">The position in the trace. Senders pass 0.</param>
+/// <param name="Kind">The kind of operation, such as "tool" or "guard".</param>
+/// <param name="Name">The tool ID or the name of the operation.</param>
+/// <param name="StartedAt">The time at which the operation started, in UTC.</param>
+/// <param name="Duration">The duration of the operation.</param>
+/// <param name="Cost">The cost of the operation.</param>
+/// <param name="Ok">Whether the operation succeeded.</param>
+/// <param name="Error">The error code and message, if the operation failed.</param>
+/// <param name="Input">The input as JSON or text, truncated to a maximum length.</param>
+/// <param name="Output">The output as JSON or text, truncated to a maximum length.</param>
 public sealed record TraceStep(
     int Index,
     string Kind,
@@ -142,30 +153,32 @@ public sealed record TraceStep(
     string? Output
 );
 
-/// <summary>A budget as callers see it; spent + reserved + remaining = max.</summary>
+/// <summary>A snapshot of a session's budget. The spent, reserved and remaining amounts sum to the maximum.</summary>
 public sealed record BudgetView(Amount Max, Amount Spent, Amount Reserved, Amount Remaining);
 
-/// <summary>Whether a session still accepts operations.</summary>
+/// <summary>The status of a session.</summary>
 public enum SessionStatus
 {
-    /// <summary>It does.</summary>
+    /// <summary>The session accepts operations.</summary>
     Active,
 
-    /// <summary>It does not.</summary>
+    /// <summary>The session has ended and accepts no new operations.</summary>
     Ended,
 }
 
-/// <summary>A session as callers see it.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="AgentId">Whose it is, if told.</param>
-/// <param name="Status">Whether it accepts operations.</param>
-/// <param name="Budget">Its budget.</param>
-/// <param name="StartedAt">When it began (UTC).</param>
-/// <param name="EndedAt">When it ended (UTC).</param>
-/// <param name="Context">The JSON that it was begun with.</param>
-/// <param name="Result">The result that it was ended with.</param>
-/// <param name="Trace">Its steps in order: in answers to <c>Get</c> and <c>End</c>. In the answer to <c>Commit</c> only the step that it added; empty in
-/// others, which come once for each step.</param>
+/// <summary>A snapshot of a session.</summary>
+/// <param name="Id">The session ID.</param>
+/// <param name="AgentId">The ID of the agent that owns the session, if specified.</param>
+/// <param name="Status">The status of the session.</param>
+/// <param name="Budget">The session's spending limit and usage.</param>
+/// <param name="StartedAt">The time at which the session started, in UTC.</param>
+/// <param name="EndedAt">The time at which the session ended, in UTC, or null if it is active.</param>
+/// <param name="Context">The JSON context that was passed when the session started.</param>
+/// <param name="Result">The result that was passed when the session ended.</param>
+/// <param name="Trace">
+/// The trace steps, in order. Replies to <c>Get</c> and <c>End</c> contain the full trace, and a reply to <c>Commit</c> contains only the added step. Other
+/// replies omit the trace, because they are sent for every step.
+/// </param>
 public sealed record SessionView(
     SessionId Id,
     string? AgentId,

@@ -1,17 +1,17 @@
 namespace Hyperspace.Contracts.State;
 
-/// <summary>Kinds of a trace's steps that more than one part of a peer must know.</summary>
+/// <summary>The kinds of trace step that are shared by several components of a peer.</summary>
 public static class StepKinds
 {
-    /// <summary>A call of a tool.</summary>
+    /// <summary>A tool call.</summary>
     public const string Tool = "tool";
 
-    /// <summary>A call of a tool that read files of this machine: others learn that it was made, and not what it was asked or gave.</summary>
+    /// <summary>A tool call that read local files. Other peers can see that the call was made, but not its input or output.</summary>
     public const string Private = "private-tool";
 
-    /// <summary>A payment to a peer that no call was made for.</summary>
+    /// <summary>A direct payment to a peer that is not tied to a call.</summary>
     public const string Payment = "payment";
 
-    /// <summary>A task, with all that its parts cost.</summary>
+    /// <summary>A task, including the cost of all its subtasks.</summary>
     public const string Task = "task";
 }

@@ -5,126 +5,126 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Contracts.Tasks;
 
-/// <summary>Names a task of this peer: <c>task_</c> and 32 hex digits.</summary>
-/// <param name="Value">The text, as in the API.</param>
+/// <summary>The ID of a task on this peer: <c>task_</c> followed by 32 hex digits.</summary>
+/// <param name="Value">The string form used in the API.</param>
 public readonly record struct TaskId(string Value)
 {
     /// <inheritdoc/>
     public override string ToString() => Value;
 }
 
-/// <summary>A message for one task; the shard region routes by its id.</summary>
+/// <summary>A message for one task. The shard region routes the message by task ID.</summary>
 public interface ITaskMessage
 {
-    /// <summary>The task's id.</summary>
+    /// <summary>The task ID.</summary>
     TaskId TaskId { get; }
 }
 
-/// <summary>How far a task or one of its steps is.</summary>
+/// <summary>The status of a task or step.</summary>
 public enum WorkStatus
 {
-    /// <summary>A step that waits for others.</summary>
+    /// <summary>The step is waiting for other steps to complete.</summary>
     Waiting,
 
-    /// <summary>Being done.</summary>
+    /// <summary>The task or step is running.</summary>
     Working,
 
-    /// <summary>Done.</summary>
+    /// <summary>The task or step completed successfully.</summary>
     Completed,
 
-    /// <summary>It could not be done.</summary>
+    /// <summary>The task or step failed.</summary>
     Failed,
 
-    /// <summary>Somebody called it off.</summary>
+    /// <summary>The task or step was canceled.</summary>
     Canceled,
 }
 
-/// <summary>What is to be done, for how much, and until when.</summary>
-/// <param name="Input">JSON text: a string is what a worker reads, anything else its data.</param>
-/// <param name="TaskType">Who can do it; null: whoever describes itself best.</param>
-/// <param name="Plan">JSON text of the steps; null: it is one step.</param>
-/// <param name="SessionId">The session that pays; null: nobody but the task itself has the budget.</param>
-/// <param name="Budget">The most that it may cost with all its parts; null: what remains in the session.</param>
-/// <param name="Timeout">For all of it.</param>
+/// <summary>The input, budget and timeout of a task.</summary>
+/// <param name="Input">The input as JSON text. A JSON string is passed to the worker as its message, and any other value is passed as its data.</param>
+/// <param name="TaskType">The task type that a worker must serve, or null to use the worker with the best-matching description.</param>
+/// <param name="Plan">The plan as JSON text, or null for a single-step task.</param>
+/// <param name="SessionId">The session to charge, or null if the task has a standalone budget.</param>
+/// <param name="Budget">The maximum total cost including subtasks, or null to use the session's remaining budget.</param>
+/// <param name="Timeout">The timeout for the whole task.</param>
 public sealed record TaskRequest(string Input, string? TaskType, string? Plan, SessionId? SessionId, Amount? Budget, TimeSpan Timeout)
 {
-    /// <summary>Free JSON that comes back with the task.</summary>
+    /// <summary>Arbitrary JSON to store and return with the task.</summary>
     public string? Context { get; init; }
 
-    /// <summary>Whether the run is recorded as a trajectory, which other peers learn from. Needs a task type.</summary>
+    /// <summary>Whether to record the run as a trajectory that other peers can learn from. Requires a task type.</summary>
     public bool IsShared { get; init; } = true;
 
-    /// <summary>Where it stands among the tasks that it is a part of.</summary>
+    /// <summary>The position of the task in its tree of parent tasks.</summary>
     public TaskLineage Lineage { get; init; } = TaskLineage.None;
 
-    /// <summary>The trace that it belongs to (W3C Trace Context); null: none.</summary>
+    /// <summary>The task's W3C Trace Context traceparent, or null if the task is not traced.</summary>
     public string? Traceparent { get; init; }
 }
 
-/// <summary>The tasks that a task is a part of.</summary>
-/// <param name="Path">For each of them a hash of its task type and input, the outermost first.</param>
-/// <param name="MaxTasks">How many tasks it may be made of, itself included.</param>
-/// <param name="IsPrivate">Whether nothing of it may be shared.</param>
+/// <summary>The ancestors of a task and the limits inherited from them.</summary>
+/// <param name="Path">A hash of each ancestor's task type and input, starting at the root.</param>
+/// <param name="MaxTasks">The maximum number of tasks in this task's subtree, including the task itself.</param>
+/// <param name="IsPrivate">Whether the task's data must not be shared.</param>
 public sealed record TaskLineage(IReadOnlyList<string> Path, int MaxTasks, bool IsPrivate = false)
 {
-    /// <summary>Most tasks in a whole tree.</summary>
+    /// <summary>The maximum number of tasks in a task tree.</summary>
     public const int TreeTasks = 256;
 
-    /// <summary>Of a task that is no part of another.</summary>
+    /// <summary>The lineage of a root task.</summary>
     public static TaskLineage None { get; } = new([], TreeTasks);
 }
 
-/// <summary>Commands of tasks. Each is answered with <see cref="TaskView"/>, a reply named below, or a <see cref="Refusal"/>.</summary>
+/// <summary>Commands for tasks. Each command receives <see cref="TaskView"/>, another documented reply, or a <see cref="Refusal"/>.</summary>
 public static class TaskCommands
 {
-    /// <summary>
-    /// Begins a task; answered when it is journalled and its budget is set aside. Idempotent for the same id and request.
-    /// </summary>
+    /// <summary>Starts a task. Replies once the task is persisted and its budget is reserved. This command is idempotent for the same ID and request.</summary>
     public sealed record Run(TaskId TaskId, TaskRequest Request) : ITaskMessage;
 
-    /// <summary>The task as it is now.</summary>
+    /// <summary>Gets the current state of a task.</summary>
     public sealed record Get(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Answered when the task has ended. What it cost may still go down, when a worker gives something back.</summary>
+    /// <summary>Waits for a task to end, then replies with its state. The cost can still decrease afterward if a worker issues a refund.</summary>
     public sealed record Wait(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Answered with the task now, and again after each change; the last answer is of the ended task.</summary>
+    /// <summary>Subscribes to a task. Replies with the current state, and again after every change until the task ends.</summary>
     public sealed record Watch(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Calls a task off with all its parts; what was paid stays paid. One that has ended stays as it is.</summary>
+    /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>What became of the budget that a session set aside for a task? Answered with <see cref="PaymentStatus"/>.</summary>
+    /// <summary>Determines the outcome of the budget reservation that a session made for a task. Replies with <see cref="PaymentStatus"/>.</summary>
     public sealed record Resolve(TaskId TaskId, string ReservationId) : ITaskMessage;
 
-    /// <summary>This peer's tasks, the newest first. Answered with <see cref="TaskList"/>.</summary>
-    /// <param name="SessionId">Only of this session.</param>
-    /// <param name="Before">The id of the last task of the page before.</param>
-    /// <param name="Limit">Most tasks.</param>
+    /// <summary>Lists this peer's tasks, newest first. Replies with <see cref="TaskList"/>.</summary>
+    /// <param name="SessionId">Returns only tasks from this session.</param>
+    /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
+    /// <param name="Limit">The maximum number of tasks to return.</param>
     public sealed record List(SessionId? SessionId = null, TaskId? Before = null, int Limit = 100);
 
-    /// <summary>Has the user's model plan a task; nothing is begun. Answered with <see cref="TaskPlanned"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="Input">JSON text of the task.</param>
+    /// <summary>
+    /// Creates a plan with the user's planner model, without starting the task. Replies with <see cref="TaskPlanned"/> or a <see cref="Refusal"/>.
+    /// </summary>
+    /// <param name="Input">The task's input as JSON text.</param>
     public sealed record Plan(string Input);
 
-    /// <summary>What the channel keys of a session's reservations begin with when it is a task that spends them.</summary>
+    /// <summary>The channel key prefix of session reservations that are spent by a task.</summary>
     public const string ChannelPrefix = "task:";
 }
 
-/// <summary>A plan that can be carried out.</summary>
-/// <param name="Plan">JSON text of its steps.</param>
+/// <summary>An executable plan created by the planner.</summary>
+/// <param name="Plan">The plan as JSON text.</param>
 public sealed record TaskPlanned(string Plan);
 
-/// <summary>A step as callers see it.</summary>
-/// <param name="Id">Its id in the plan.</param>
-/// <param name="Status">How far it is.</param>
-/// <param name="Work">The task type or tool that it asks for; "plan" for a plan of its own.</param>
-/// <param name="Worker">The tool that does it; null until there is one.</param>
-/// <param name="Attempt">How many workers have tried.</param>
-/// <param name="Cost">What it cost, with failed attempts.</param>
-/// <param name="Output">JSON text of what it gave.</param>
-/// <param name="Error">Why it failed: a code and a sentence.</param>
-/// <param name="Progress">What the worker said last.</param>
+/// <summary>A snapshot of one step of a task.</summary>
+/// <param name="Id">The step's ID within the plan.</param>
+/// <param name="Status">The status of the step.</param>
+/// <param name="Work">The task type or tool that the step requires, or "plan" for a nested plan.</param>
+/// <param name="Worker">The tool that executes the step, or null until a worker is chosen.</param>
+/// <param name="Attempt">The number of workers tried.</param>
+/// <param name="Cost">The cost of the step, including failed attempts.</param>
+/// <param name="Output">The output of the step as JSON text.</param>
+/// <param name="Error">The error code and message, if the step failed.</param>
+/// <param name="Progress">The worker's latest progress message.</param>
 public sealed record TaskStepView(
     string Id,
     WorkStatus Status,
@@ -137,21 +137,21 @@ public sealed record TaskStepView(
     string? Progress
 )
 {
-    /// <summary>The task that a plan of its own is; null: the step is none, or has not begun.</summary>
+    /// <summary>The ID of the subtask that runs the step's nested plan, or null if the step has no nested plan or has not started.</summary>
     public TaskId? Part { get; init; }
 }
 
-/// <summary>A task as callers see it.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Status">How far it is.</param>
-/// <param name="Request">What was asked for.</param>
-/// <param name="Budget">The most that it may cost.</param>
-/// <param name="Spent">What it has cost so far.</param>
-/// <param name="StartedAt">When it began (UTC).</param>
-/// <param name="EndedAt">When it ended (UTC).</param>
-/// <param name="Output">JSON text of what it gave; of a task that did not complete, what was done of it.</param>
-/// <param name="Error">Why it did not complete: a code and a sentence.</param>
-/// <param name="Steps">Its steps, as in the plan.</param>
+/// <summary>A snapshot of a task.</summary>
+/// <param name="Id">The task ID.</param>
+/// <param name="Status">The status of the task.</param>
+/// <param name="Request">The request that started the task.</param>
+/// <param name="Budget">The maximum total cost of the task.</param>
+/// <param name="Spent">The amount spent so far.</param>
+/// <param name="StartedAt">The time at which the task started, in UTC.</param>
+/// <param name="EndedAt">The time at which the task ended, in UTC, or null if it is still running.</param>
+/// <param name="Output">The output as JSON text. For a task that did not complete, the partial output.</param>
+/// <param name="Error">The error code and message, if the task did not complete.</param>
+/// <param name="Steps">The steps of the task, in plan order.</param>
 public sealed record TaskView(
     TaskId Id,
     WorkStatus Status,
@@ -165,8 +165,8 @@ public sealed record TaskView(
     IReadOnlyList<TaskStepView> Steps
 );
 
-/// <summary>A task in a list.</summary>
+/// <summary>A summary of a task in the task list.</summary>
 public sealed record TaskEntry(TaskId Id, WorkStatus Status, string? TaskType, SessionId? SessionId, DateTimeOffset StartedAt, DateTimeOffset? EndedAt);
 
-/// <summary>Tasks of this peer.</summary>
+/// <summary>A page of this peer's tasks.</summary>
 public sealed record TaskList(IReadOnlyList<TaskEntry> Tasks);

@@ -4,78 +4,78 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Contracts.Tasks;
 
-/// <summary>Messages between this peer's agents that do tasks, and those that have tasks for them.</summary>
+/// <summary>Commands exchanged between this peer's worker agents and the callers that assign tasks to them.</summary>
 public static class WorkerCommands
 {
     /// <summary>
-    /// The sender does tasks of a type from now on, until it stops. Answered with <see cref="Serving"/> or a <see cref="Refusal"/>; then it is told
-    /// <see cref="TaskAssigned"/> and <see cref="TaskCanceled"/>.
+    /// Registers the sender as a worker for a task type until the sender stops. Replies with <see cref="Serving"/> or a <see cref="Refusal"/>. A registered
+    /// worker receives <see cref="TaskAssigned"/> and <see cref="TaskCanceled"/> messages.
     /// </summary>
-    /// <param name="TaskType">1 to 64 of <c>a–z 0–9 . _ -</c>, beginning with a letter or digit.</param>
-    /// <param name="Description">What it does, for other agents.</param>
-    /// <param name="Price">Of one task.</param>
-    /// <param name="AtOnce">How many tasks it does at once.</param>
+    /// <param name="TaskType">The task type: 1 to 64 characters from <c>a–z 0–9 . _ -</c>, starting with a letter or digit.</param>
+    /// <param name="Description">A description of the worker, written for other agents.</param>
+    /// <param name="Price">The price per task.</param>
+    /// <param name="AtOnce">The maximum number of tasks that the worker runs concurrently.</param>
     public sealed record Serve(string TaskType, string Description, Amount Price, int AtOnce)
     {
         /// <inheritdoc cref="Tools.ToolCommands.Register.IsPriceOmitted"/>
         public bool IsPriceOmitted { get; init; }
     }
 
-    /// <summary>Is a worker of that type free? Answered with <see cref="WorkerFree"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerFree"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Ask(string TaskType);
 
-    /// <summary>Has a task done. Answered with <see cref="TaskDone"/>, however long it takes.</summary>
-    /// <param name="Peer">Who asks, proven by its connection.</param>
-    /// <param name="WorkId">The asker's name for it; the same again is the same task.</param>
-    /// <param name="TaskType">Who does it.</param>
-    /// <param name="Message">What is to be done, for a reader.</param>
-    /// <param name="Data">JSON text, when the task has data.</param>
-    /// <param name="Origin">JSON text: what the asker says of the task that it is for; null: nothing.</param>
+    /// <summary>Assigns a task to a worker. Replies with <see cref="TaskDone"/> when the task ends, with no time limit.</summary>
+    /// <param name="Peer">The caller's peer ID, as authenticated by its connection.</param>
+    /// <param name="WorkId">The caller's ID for the task. Commands with the same ID refer to the same task.</param>
+    /// <param name="TaskType">The task type, which selects the worker.</param>
+    /// <param name="Message">The natural-language description of the task.</param>
+    /// <param name="Data">The task's structured data as JSON text, if any.</param>
+    /// <param name="Origin">The caller's information about the originating task as JSON text, or null if the caller sent none.</param>
     public sealed record Assign(string Peer, string WorkId, string TaskType, string Message, string? Data, string? Origin)
     {
-        /// <summary>The trace that the task belongs to (W3C Trace Context); null: none.</summary>
+        /// <summary>The task's W3C Trace Context traceparent, or null if the task is not traced.</summary>
         public string? Traceparent { get; init; }
     }
 
-    /// <summary>The asker does not wait for that task any more. No answer.</summary>
+    /// <summary>Reports that the caller is no longer waiting for a task. No reply is sent.</summary>
     public sealed record Cancel(string Peer, string WorkId);
 
-    /// <summary>How a task goes. Answered with <see cref="WorkNoted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Reports a worker's progress on a task. Replies with <see cref="WorkNoted"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Report(string WorkId, string Progress);
 
-    /// <summary>A task is done. Answered with <see cref="WorkNoted"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="WorkId">The task.</param>
-    /// <param name="Output">JSON text of what it gave.</param>
-    /// <param name="Error">Why it could not be done; null: it is done.</param>
+    /// <summary>Reports that a worker completed or failed a task. Replies with <see cref="WorkNoted"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="WorkId">The ID of the assigned task.</param>
+    /// <param name="Output">The output as JSON text.</param>
+    /// <param name="Error">The error message, or null if the task succeeded.</param>
     public sealed record Complete(string WorkId, string? Output, string? Error);
 }
 
-/// <summary>The sender is known as a worker.</summary>
-/// <param name="ToolId">The tool by which other peers reach it.</param>
+/// <summary>Confirms that the sender is registered as a worker.</summary>
+/// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
 public sealed record Serving(ToolId ToolId);
 
-/// <summary>A worker is free.</summary>
+/// <summary>Confirms that a worker for the task type is available.</summary>
 public sealed record WorkerFree(string TaskType);
 
-/// <summary>A task for the agent.</summary>
-/// <param name="WorkId">Names it in the agent's answers.</param>
-/// <param name="TaskType">Its type.</param>
-/// <param name="Message">What is to be done.</param>
-/// <param name="Data">JSON text of its data; null: none.</param>
-/// <param name="SessionId">A session with what is paid for the task as its budget: what the agent spends on parts of it.</param>
+/// <summary>A task assigned to a worker agent.</summary>
+/// <param name="WorkId">The ID that the agent uses to report progress and results.</param>
+/// <param name="TaskType">The task type.</param>
+/// <param name="Message">The natural-language description of the task.</param>
+/// <param name="Data">The task's structured data as JSON text, or null if the task has no data.</param>
+/// <param name="SessionId">A session whose budget equals the payment for the task. The agent uses this session to pay for tools and subtasks.</param>
 public sealed record TaskAssigned(string WorkId, string TaskType, string Message, string? Data, SessionId SessionId)
 {
     /// <inheritdoc cref="WorkerCommands.Assign.Traceparent"/>
     public string? Traceparent { get; init; }
 }
 
-/// <summary>Nobody waits for the task any more.</summary>
+/// <summary>Notifies a worker that the caller is no longer waiting for a task.</summary>
 public sealed record TaskCanceled(string WorkId);
 
-/// <summary>What became of a task.</summary>
-/// <param name="Output">JSON text.</param>
-/// <param name="Error">Why it could not be done; null: it is done.</param>
+/// <summary>The result of a task that was assigned to a worker.</summary>
+/// <param name="Output">The output as JSON text.</param>
+/// <param name="Error">The error message, or null if the task succeeded.</param>
 public sealed record TaskDone(string? Output, string? Error);
 
-/// <summary>It is noted.</summary>
+/// <summary>Acknowledges a worker's progress report or result.</summary>
 public sealed record WorkNoted(string WorkId);

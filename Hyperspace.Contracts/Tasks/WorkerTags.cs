@@ -1,11 +1,11 @@
 namespace Hyperspace.Contracts.Tasks;
 
-/// <summary>By which tags tools that do tasks are found.</summary>
+/// <summary>The tags used to discover worker tools.</summary>
 public static class WorkerTags
 {
-    /// <summary>All of them.</summary>
+    /// <summary>The tag that every worker has.</summary>
     public const string Agent = "agent";
 
-    /// <summary>Before a task type: those that do tasks of that type.</summary>
+    /// <summary>The prefix that, followed by a task type, tags the workers for that type.</summary>
     public const string TypePrefix = "task.";
 }

@@ -4,12 +4,13 @@ using System.Text;
 namespace Hyperspace.Contracts.Tools;
 
 /// <summary>
-/// The A2A card of an agent, as the agent's peer announced it. What it says of itself is the agent's word; whose it is, its peer's signature tells.
+/// An A2A agent card, as announced by the agent's peer. The card's contents are unverified claims by the agent. The peer's signature proves who announced the
+/// card.
 /// </summary>
-/// <param name="Sha256">Hash of the card's bytes (UTF-8), in lower-case hex.</param>
-/// <param name="Json">The card, byte for byte; null: its peer gives it when it is asked.</param>
+/// <param name="Sha256">The SHA-256 hash of the card's UTF-8 bytes, in lowercase hex.</param>
+/// <param name="Json">The exact JSON text of the card, or null if the card must be requested from the announcing peer.</param>
 public sealed record AnnouncedCard(string Sha256, string? Json)
 {
-    /// <summary>A card that is here.</summary>
+    /// <summary>Creates an announced card from its JSON text and computes the hash.</summary>
     public static AnnouncedCard Of(string json) => new(Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(json))), json);
 }

@@ -1,7 +1,7 @@
 namespace Hyperspace.Contracts.Tools;
 
-/// <summary>Names a tool among all peers: <c>{peerId}/{name}</c>.</summary>
-/// <param name="Value">The text, as in the API and in traces.</param>
+/// <summary>The network-wide ID of a tool, in the form <c>{peerId}/{name}</c>.</summary>
+/// <param name="Value">The string form used in the API and in traces.</param>
 public readonly record struct ToolId(string Value)
 {
     /// <inheritdoc/>

@@ -2,17 +2,17 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Contracts.Tools;
 
-/// <summary>What a tool costs, or the most that a caller agrees to.</summary>
-/// <param name="Amount">For a call, or for so many tokens.</param>
-/// <param name="PerTokens">0: a call costs <paramref name="Amount"/>; else so many tokens of its stream do.</param>
+/// <summary>The price of a tool, or the maximum price that a caller accepts.</summary>
+/// <param name="Amount">The price per call, or per <paramref name="PerTokens"/> tokens.</param>
+/// <param name="PerTokens">The number of streamed tokens that <paramref name="Amount"/> covers, or 0 if the price is per call.</param>
 public readonly record struct ToolPrice(Amount Amount, int PerTokens = 0)
 {
-    /// <summary>What a tool costs.</summary>
+    /// <summary>Returns the price of a tool.</summary>
     public static ToolPrice Of(ToolDefinition tool) => new(tool.Price, tool.PerTokens);
 
     /// <summary>
-    /// Whether nothing at this price costs more than at <paramref name="limit"/>. Prices of streams are compared by what a token costs;
-    /// a price in another currency, or by the token instead of by the call, is within no other. What is free always is.
+    /// Returns whether this price does not exceed <paramref name="limit"/>. Stream prices are compared per token. A zero price is always within the limit. Any
+    /// other price must use the same currency and the same basis (per call or per token) as the limit.
     /// </summary>
     public bool IsWithin(ToolPrice limit) =>
         Amount.IsZero
@@ -22,7 +22,7 @@ public readonly record struct ToolPrice(Amount Amount, int PerTokens = 0)
             && (UInt128)Amount.MicroUnits * (uint)Math.Max(1, limit.PerTokens) <= (UInt128)limit.Amount.MicroUnits * (uint)Math.Max(1, PerTokens)
         );
 
-    /// <summary><c>0.003 USDC</c>, or <c>0.003 USDC per 1000 tokens</c>.</summary>
+    /// <summary>Formats the price, such as <c>0.003 USDC</c> or <c>0.003 USDC per 1000 tokens</c>.</summary>
     public override string ToString() =>
         PerTokens switch
         {

@@ -5,30 +5,31 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Contracts.Tools;
 
-/// <summary>A tool as peers describe it to each other.</summary>
-/// <param name="Name">1 to 128 of <c>A–Z a–z 0–9 _ . -</c>, unique at its provider.</param>
-/// <param name="Description">What it does, for agents.</param>
-/// <param name="Capabilities">Lower-case tags; with the name they are its DHT keys.</param>
-/// <param name="InputSchema">JSON Schema of its parameters, as JSON text.</param>
-/// <param name="Price">Per call, or per so many tokens; zero when it is free.</param>
-/// <param name="PerTokens">0: the tool answers a call in one piece, for <paramref name="Price"/>. Else it streams tokens (what its provider
-/// sends as one piece), and so many cost <paramref name="Price"/>.</param>
+/// <summary>The description of a tool that peers exchange.</summary>
+/// <param name="Name">The tool name, unique at its provider: 1 to 128 characters from <c>A–Z a–z 0–9 _ . -</c>.</param>
+/// <param name="Description">A description of the tool, written for agents.</param>
+/// <param name="Capabilities">The lowercase tags of the tool. The tags and the name are the tool's DHT keys.</param>
+/// <param name="InputSchema">The JSON Schema of the tool's parameters, as JSON text.</param>
+/// <param name="Price">The price per call, or per <paramref name="PerTokens"/> tokens. Zero for a free tool.</param>
+/// <param name="PerTokens">
+/// The number of streamed tokens that <paramref name="Price"/> covers, or 0 if the tool returns a single result. A token is one chunk sent by the provider.
+/// </param>
 public sealed record ToolDefinition(string Name, string Description, IReadOnlyList<string> Capabilities, string InputSchema, Amount Price, int PerTokens = 0)
 {
-    /// <summary>Largest <see cref="PerTokens"/>: prices of models are often per million tokens.</summary>
+    /// <summary>The maximum value of <see cref="PerTokens"/>. Models are often priced per million tokens.</summary>
     public const int MaxPerTokens = 1_000_000;
 
-    /// <summary>The A2A card, when the tool is an agent; else null.</summary>
+    /// <summary>The A2A agent card, or null if the tool is not an agent.</summary>
     public AnnouncedCard? Card { get; init; }
 
-    /// <summary>True when it streams tokens.</summary>
+    /// <summary>Whether the tool streams tokens.</summary>
     public bool Streams => PerTokens > 0;
 
     /// <summary>
-    /// What the first <paramref name="tokens"/> tokens of a stream cost together: rounded up to a micro-unit once, on the
-    /// total, so that neither side gains by the way it is cut. What a further token costs is a difference of two totals.
+    /// Returns the total cost of the first <paramref name="tokens"/> tokens of a stream. Only the total is rounded up to a micro-unit, so neither party gains
+    /// from how the stream is batched. To price additional tokens, subtract two totals.
     /// </summary>
-    /// <exception cref="OverflowException">Over the largest amount.</exception>
+    /// <exception cref="OverflowException">The cost exceeds the maximum amount.</exception>
     public Amount CostOf(long tokens)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(tokens);
@@ -37,56 +38,61 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
     }
 }
 
-/// <summary>How a registered tool is carried out.</summary>
-/// <param name="Type">"builtin", "http", "mcp" or "a2a".</param>
-/// <param name="Configuration">JSON that the runner of that type understands.</param>
+/// <summary>The backend that executes a registered tool.</summary>
+/// <param name="Type">The backend type: "builtin", "http", "mcp" or "a2a".</param>
+/// <param name="Configuration">The JSON configuration for the runner of this backend type.</param>
 public sealed record ToolProvider(string Type, string Configuration);
 
-/// <summary>A tool that was found, with where it was found.</summary>
-/// <param name="Id"><c>{peerId}/{name}</c>.</param>
-/// <param name="Definition">The tool.</param>
-/// <param name="PeerId">Its provider.</param>
-/// <param name="Reputation">0 to 1; 0.5 while nothing is known.</param>
-/// <param name="Score">0 to 1: how much of the query it speaks of, or how well it has served such queries.</param>
-/// <param name="Tier">"registry", "dht" or "gossip".</param>
+/// <summary>A tool returned by discovery, with its provider and ranking.</summary>
+/// <param name="Id">The tool ID, in the form <c>{peerId}/{name}</c>.</param>
+/// <param name="Definition">The definition of the tool.</param>
+/// <param name="PeerId">The provider's peer ID.</param>
+/// <param name="Reputation">The provider's reputation, from 0 to 1. An unknown provider has a reputation of 0.5.</param>
+/// <param name="Score">
+/// The relevance, from 0 to 1. The score measures how much of the query the tool matches, or how well the tool has served similar queries.
+/// </param>
+/// <param name="Tier">The discovery tier that found the tool: "registry", "dht" or "gossip".</param>
 public sealed record DiscoveredTool(ToolId Id, ToolDefinition Definition, string PeerId, double Reputation, double Score, string Tier);
 
-/// <summary>How the registered MCP servers do.</summary>
-/// <param name="Servers">Each of them.</param>
+/// <summary>The status of all registered MCP servers.</summary>
+/// <param name="Servers">The status of each server.</param>
 public sealed record McpServerList(IReadOnlyList<McpServerStatus> Servers);
 
-/// <summary>How an MCP server does.</summary>
-/// <param name="Name">What its tools' names begin with.</param>
-/// <param name="Problem">Why it can't be used, without secrets; null: it can.</param>
-/// <param name="WantsCredentials">Whether it refused those that it was given.</param>
-/// <param name="StartingFor">For how long it has been starting; null: it is not.</param>
+/// <summary>The status of a registered MCP server.</summary>
+/// <param name="Name">The server name, which is the prefix of its tools' names.</param>
+/// <param name="Problem">The reason that the server is unavailable, without secrets, or null if the server is available.</param>
+/// <param name="WantsCredentials">Whether the server rejected the configured credentials.</param>
+/// <param name="StartingFor">The time since the server began starting, or null if it is not starting.</param>
 public sealed record McpServerStatus(string Name, string? Problem = null, bool WantsCredentials = false, TimeSpan? StartingFor = null);
 
-/// <summary>Messages of the tool registry.</summary>
+/// <summary>Commands for the tool registry.</summary>
 public static class ToolCommands
 {
     /// <summary>
-    /// Registers a tool on this peer, replacing one of the same name; journalled. Answered with <see cref="ToolRegistered"/> or a
-    /// <see cref="Refusal"/>.
+    /// Registers and persists a tool on this peer, replacing any tool with the same name. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Register(ToolDefinition Definition, ToolProvider Provider)
     {
-        /// <summary>Nobody named a price: it is refused where that would give away what has one.</summary>
+        /// <summary>Whether the caller omitted the price. If true, the command is rejected when it would make a paid tool free.</summary>
         public bool IsPriceOmitted { get; init; }
     }
 
     /// <summary>
-    /// Connects an MCP server and registers its tools; kept over restarts. Answered with <see cref="McpServerRegistered"/> or a
+    /// Connects to an MCP server and registers its tools. The registration persists across restarts. Replies with <see cref="McpServerRegistered"/> or a
     /// <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="Url"><c>stdio://COMMAND</c> or <c>http(s)://…</c>.</param>
-    /// <param name="Args">Arguments of the command.</param>
-    /// <param name="Env">Environment of the command, beside PATH, HOME, LANG and TMPDIR (and what Windows needs); nothing else of this
-    /// peer's environment reaches it.</param>
-    /// <param name="Tools">Which tools; <see cref="AllTools"/> among them means all, also those that the server adds later. None: nothing
-    /// is offered, and the answer says what there is.</param>
-    /// <param name="Price">Price of each tool per call.</param>
-    /// <param name="Capabilities">Tags of each tool.</param>
+    /// <param name="Url">The server address: <c>stdio://COMMAND</c> or <c>http(s)://…</c>.</param>
+    /// <param name="Args">The command-line arguments for a stdio server.</param>
+    /// <param name="Env">
+    /// Environment variables for a stdio server. The server inherits only PATH, HOME, LANG, TMPDIR and the variables that Windows requires from this peer's
+    /// environment.
+    /// </param>
+    /// <param name="Tools">
+    /// The names of the tools to offer. <see cref="AllTools"/> selects all tools, including tools that the server adds later. If no tools are listed, nothing
+    /// is offered, and the reply lists the available tools.
+    /// </param>
+    /// <param name="Price">The price per call for each tool.</param>
+    /// <param name="Capabilities">The tags to apply to each tool.</param>
     public sealed record RegisterMcpServer(
         string Url,
         IReadOnlyList<string> Args,
@@ -96,124 +102,126 @@ public static class ToolCommands
         IReadOnlyList<string> Capabilities
     )
     {
-        /// <summary>Stands for all tools of a server.</summary>
+        /// <summary>The wildcard that selects all tools of a server.</summary>
         public const string AllTools = "*";
 
-        /// <summary>Headers of each request to an HTTP server; kept as secret as <see cref="Env"/>.</summary>
+        /// <summary>HTTP headers to send with every request to an HTTP server. Like <see cref="Env"/>, the headers are treated as secrets.</summary>
         public IReadOnlyDictionary<string, string> Headers { get; init; } = new Dictionary<string, string>();
 
-        /// <summary>Whether the command keeps nothing between calls: then several processes of this peer may run it at once.</summary>
+        /// <summary>Whether the server keeps no state between calls. If true, several processes of this peer may each run an instance.</summary>
         public bool IsStateless { get; init; }
 
         /// <inheritdoc cref="Register.IsPriceOmitted"/>
         public bool IsPriceOmitted { get; init; }
 
-        /// <summary>How long the answer waits for a server that starts.</summary>
+        /// <summary>The maximum time to wait for the server to start before replying.</summary>
         public TimeSpan StartTimeout { get; init; } = TimeSpan.FromMinutes(5);
     }
 
     /// <summary>
-    /// Announces an A2A agent: it becomes a tool of this peer, and its card goes to other peers byte for byte. Journalled. Answered with
+    /// Registers and persists an A2A agent as a tool of this peer. The agent card is published to other peers unmodified. Replies with
     /// <see cref="AgentAnnounced"/> or a <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="Card">The card, or the URL where it is.</param>
-    /// <param name="Price">Per call.</param>
-    /// <param name="Capabilities">Tags, besides those of the card's skills.</param>
-    /// <param name="Headers">Of each request to the agent. They may hold secrets: they are journalled, never logged or told.</param>
+    /// <param name="Card">The agent card or its URL.</param>
+    /// <param name="Price">The price per call.</param>
+    /// <param name="Capabilities">Tags to publish in addition to the tags of the card's skills.</param>
+    /// <param name="Headers">
+    /// HTTP headers to send with every request to the agent. The headers may contain secrets, so they are persisted but never logged or returned.
+    /// </param>
     public sealed record AnnounceAgent(string Card, Amount Price, IReadOnlyList<string> Capabilities, IReadOnlyDictionary<string, string> Headers)
     {
         /// <inheritdoc cref="Register.IsPriceOmitted"/>
         public bool IsPriceOmitted { get; init; }
     }
 
-    /// <summary>The card of an agent of any peer. Answered with <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="ToolId">The agent, as a tool.</param>
+    /// <summary>Gets the card of an agent announced by any peer. Replies with <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="ToolId">The agent's tool ID.</param>
     public sealed record GetAgentCard(ToolId ToolId);
 
-    /// <summary>Removes a tool of this peer; journalled. Answered with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Unregisters a tool of this peer and persists the change. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Unregister(string Name);
 
-    /// <summary>Changes what a tool of this peer costs; journalled. Answered with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="Name">The tool.</param>
-    /// <param name="MicroUnits">The new price.</param>
-    /// <param name="Currency">Its currency; null: as before.</param>
+    /// <summary>Changes and persists the price of a tool of this peer. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="Name">The tool name.</param>
+    /// <param name="MicroUnits">The new price, in micro-units.</param>
+    /// <param name="Currency">The currency of the new price, or null to keep the current currency.</param>
     public sealed record SetPrice(string Name, ulong MicroUnits, Currency? Currency);
 
     /// <summary>
-    /// Describes a skill or an agent of this peer to the network, replacing one of the same type and name; journalled. Answered with
-    /// <see cref="ToolRegistered"/>, whose id is <c>{peerId}/{type}/{name}</c>, or a <see cref="Refusal"/>.
+    /// Persists and publishes the description of a skill or agent of this peer, replacing any description with the same type and name. Replies with a
+    /// <see cref="ToolRegistered"/> whose ID is <c>{peerId}/{type}/{name}</c>, or with a <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="Type">"skill" or "agent".</param>
-    /// <param name="Name">As of a tool.</param>
-    /// <param name="Description">What it does or can, for agents.</param>
-    /// <param name="Tags">Lower-case tags.</param>
+    /// <param name="Type">The capability type: "skill" or "agent".</param>
+    /// <param name="Name">The capability name, which follows the same rules as a tool name.</param>
+    /// <param name="Description">A description of the capability, written for agents.</param>
+    /// <param name="Tags">Lowercase tags for discovery.</param>
     public sealed record Describe(string Type, string Name, string Description, IReadOnlyList<string> Tags);
 
-    /// <summary>Withdraws a skill or an agent of this peer; journalled. Answered with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>
+    /// Withdraws a skill or agent of this peer and persists the change. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.
+    /// </summary>
     public sealed record Withdraw(string Type, string Name);
 
-    /// <summary>How the registered MCP servers do, each asked now. Answered with <see cref="McpServerList"/>.</summary>
+    /// <summary>Probes each registered MCP server for its current status. Replies with <see cref="McpServerList"/>.</summary>
     public sealed record CheckMcpServers;
 
-    /// <summary>This peer's own tools. Answered with <see cref="ToolList"/>.</summary>
+    /// <summary>Lists the tools that this peer offers. Replies with <see cref="ToolList"/>.</summary>
     public sealed record List;
 
     /// <summary>
-    /// Registry → DHT → gossip, each bounded in time, merged, filtered and ranked. Answered with <see cref="DiscoveryResult"/> or a
-    /// <see cref="Refusal"/>.
+    /// Searches the registry, the DHT and gossip in that order, each with a time limit. The results are merged, filtered and ranked. Replies with
+    /// <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="Query">What is to be done, in words or by name.</param>
-    /// <param name="Capabilities">Tags, of which a tool needs one.</param>
-    /// <param name="MinReputation">0 to 1; peers that nothing speaks against pass.</param>
-    /// <param name="MaxPrice">Most per call.</param>
-    /// <param name="Limit">Most tools.</param>
-    /// <param name="Timeout">For all tiers together.</param>
+    /// <param name="Query">A natural-language description of the task, or a tool name.</param>
+    /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags.</param>
+    /// <param name="MinReputation">The minimum reputation of the provider, from 0 to 1. Providers with no negative evidence always pass this filter.</param>
+    /// <param name="MaxPrice">The maximum price per call.</param>
+    /// <param name="Limit">The maximum number of tools to return.</param>
+    /// <param name="Timeout">The total timeout for all tiers.</param>
     public sealed record Discover(string? Query, IReadOnlyList<string> Capabilities, double? MinReputation, Amount? MaxPrice, int Limit, TimeSpan Timeout)
     {
         /// <summary>
-        /// The <see cref="MinScore"/> of who says none. A tool that shares nothing with a query has 0; one that shares only a word that many
-        /// others have is about here.
+        /// The default <see cref="MinScore"/>. An unrelated tool scores 0, and a tool that matches only one common word scores about this value.
         /// </summary>
         public const double DefaultMinScore = 0.1;
 
-        /// <summary>0 to 1: tools that fit the query less are no answer.</summary>
+        /// <summary>The minimum relevance score of the returned tools, from 0 to 1.</summary>
         public double MinScore { get; init; } = DefaultMinScore;
     }
 
     /// <summary>
-    /// Runs a tool here or at its provider, inside the session's budget, paying when asked. Answered with <see cref="InvocationResult"/> or
-    /// a <see cref="Refusal"/>.
+    /// Calls a local or remote tool, paying from the session's budget if required. Replies with <see cref="InvocationResult"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Invoke(ToolId ToolId, string Params, SessionId SessionId, TimeSpan Timeout)
     {
-        /// <summary>The most that the tool may cost; null: what this peer last showed by <see cref="Discover"/>, or paid.</summary>
+        /// <summary>The maximum price to pay, or null to use the price that <see cref="Discover"/> last quoted or that this peer last paid.</summary>
         public ToolPrice? MaxPrice { get; init; }
 
         /// <summary>
-        /// The caller's name for this one call of the session: repeated, it gives the same answer, and is neither run nor paid again. Null:
-        /// every command is a call of its own.
+        /// The idempotency key, unique within the session. A retry with the same key returns the same result without running or paying again. If null, every
+        /// command is a new call.
         /// </summary>
         public string? IdempotencyKey { get; init; }
 
-        /// <summary>The folder whose files tools for this peer's own agents may read in this call; null: those that the peer has open.</summary>
+        /// <summary>The folder that local tools may read during this call, or null to use the peer's open folders.</summary>
         public string? Folder { get; init; }
 
-        /// <summary>The trace that the call belongs to (W3C Trace Context); null: none.</summary>
+        /// <summary>The call's W3C Trace Context traceparent, or null if the call is not traced.</summary>
         public string? Traceparent { get; init; }
     }
 
     /// <summary>
-    /// Runs a tool that streams, here or at its provider, paying by the token inside the session's budget. The sender is told
-    /// <see cref="StreamedTokens"/>, each of which it answers with <see cref="TokensAcknowledged"/> before the next come, and at last
-    /// an <see cref="InvocationResult"/> without content, or a <see cref="Refusal"/>.
+    /// Calls a local or remote streaming tool, paying per token from the session's budget. The sender receives <see cref="StreamedTokens"/> batches, and must
+    /// reply to each with <see cref="TokensAcknowledged"/> to receive the next. The final message is an <see cref="InvocationResult"/> without content, or a
+    /// <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="ToolId">The tool.</param>
-    /// <param name="Params">JSON object.</param>
-    /// <param name="SessionId">The session that pays.</param>
-    /// <param name="MaxCost">What the stream may cost; set aside in the session until it ends.</param>
-    /// <param name="TokensAhead">Tokens that are paid ahead of what has come: what the payer risks, and why no token waits.</param>
-    /// <param name="TokensPerVoucher">Vouchers are signed for so many tokens.</param>
-    /// <param name="Timeout">For the whole stream.</param>
+    /// <param name="ToolId">The tool ID.</param>
+    /// <param name="Params">The tool's parameters, as the text of a JSON object.</param>
+    /// <param name="SessionId">The session to charge.</param>
+    /// <param name="MaxCost">The maximum total cost of the stream. The amount is reserved in the session until the stream ends.</param>
+    /// <param name="TokensAhead">The number of tokens to pay for in advance. The payer risks this prepayment so that tokens never wait for a voucher.</param>
+    /// <param name="TokensPerVoucher">The number of tokens that each voucher pays for.</param>
+    /// <param name="Timeout">The timeout for the whole stream.</param>
     public sealed record Stream(ToolId ToolId, string Params, SessionId SessionId, Amount MaxCost, int TokensAhead, int TokensPerVoucher, TimeSpan Timeout)
     {
         /// <inheritdoc cref="Invoke.MaxPrice"/>
@@ -224,89 +232,89 @@ public static class ToolCommands
     }
 }
 
-/// <summary>Tokens of a stream, in order.</summary>
-/// <param name="Texts">The tokens.</param>
-/// <param name="Total">How many have come, these included.</param>
-/// <param name="Cost">What they cost together.</param>
+/// <summary>A batch of tokens from a streaming tool call.</summary>
+/// <param name="Texts">The tokens, in order.</param>
+/// <param name="Total">The number of tokens received so far, including this batch.</param>
+/// <param name="Cost">The total cost of the tokens received so far.</param>
 public sealed record StreamedTokens(IReadOnlyList<string> Texts, long Total, Amount Cost);
 
-/// <summary>The sender of a stream has taken what it was told.</summary>
+/// <summary>Acknowledges a batch of streamed tokens and requests the next batch.</summary>
 public sealed record TokensAcknowledged
 {
-    /// <summary>The only one.</summary>
+    /// <summary>The singleton instance.</summary>
     public static TokensAcknowledged Instance { get; } = new();
 }
 
-/// <summary>The tool's id is <c>{peerId}/{name}</c>.</summary>
+/// <summary>Confirms that a tool was registered, changed or unregistered. The tool ID has the form <c>{peerId}/{name}</c>.</summary>
 public sealed record ToolRegistered(string ToolId);
 
-/// <summary>An A2A agent is a tool now.</summary>
-/// <param name="ToolId"><c>{peerId}/{name}</c>.</param>
-/// <param name="Note">What its owner should know, as why it can't be called; null: nothing.</param>
+/// <summary>Confirms that an A2A agent was announced as a tool.</summary>
+/// <param name="ToolId">The agent's tool ID, in the form <c>{peerId}/{name}</c>.</param>
+/// <param name="Note">A warning for the agent's owner, such as why the agent cannot be called, or null if there is no warning.</param>
 public sealed record AgentAnnounced(string ToolId, string? Note);
 
-/// <summary>An agent's card.</summary>
-/// <param name="ToolId">The agent.</param>
-/// <param name="PeerId">Who announced it, and signed the card's hash.</param>
-/// <param name="Card">The card, with its text.</param>
+/// <summary>The card of an announced A2A agent.</summary>
+/// <param name="ToolId">The agent's tool ID.</param>
+/// <param name="PeerId">The ID of the peer that announced the agent and signed the card's hash.</param>
+/// <param name="Card">The card, including its JSON text.</param>
 public sealed record AgentCardFound(ToolId ToolId, string PeerId, AnnouncedCard Card);
 
-/// <summary>What was registered of an MCP server.</summary>
-/// <param name="ToolIds">The ids of the server's tools.</param>
-/// <param name="Skipped">A sentence for each tool that could not be registered, as one with an invalid schema.</param>
+/// <summary>The result of registering an MCP server.</summary>
+/// <param name="ToolIds">The IDs of the registered tools.</param>
+/// <param name="Skipped">The reason for each tool that could not be registered, such as an invalid schema.</param>
 public sealed record McpServerRegistered(IReadOnlyList<string> ToolIds, IReadOnlyList<string> Skipped)
 {
-    /// <summary>The ids of the server's tools that were offered before and were not asked for again.</summary>
+    /// <summary>The IDs of previously offered tools that were withdrawn because this registration did not list them.</summary>
     public IReadOnlyList<string> Withdrawn { get; init; } = [];
 
-    /// <summary>The server's names of the tools that could be offered, when none was asked for; else null.</summary>
+    /// <summary>The names of the server's available tools if the command listed no tools, or null otherwise.</summary>
     public IReadOnlyList<string>? Available { get; init; }
 }
 
-/// <summary>This peer's tools.</summary>
+/// <summary>The tools that this peer offers.</summary>
 public sealed record ToolList(IReadOnlyList<DiscoveredTool> Tools);
 
-/// <summary>What was found, best first.</summary>
-/// <param name="Tools">The tools.</param>
-/// <param name="Tiers">What each tier that was asked brought.</param>
-/// <param name="Reason">Why there are none, and what to change; null when there are some.</param>
+/// <summary>The result of a tool search.</summary>
+/// <param name="Tools">The matching tools, best first.</param>
+/// <param name="Tiers">The statistics for each tier that was searched.</param>
+/// <param name="Reason">The reason that no tools matched and a suggestion for changing the search, or null if tools were found.</param>
 public sealed record DiscoveryResult(IReadOnlyList<DiscoveredTool> Tools, IReadOnlyList<DiscoveryTier> Tiers, string? Reason);
 
-/// <summary>What a tier of a discovery brought.</summary>
-/// <param name="Name">"registry", "dht" or "gossip".</param>
-/// <param name="Found">Tools that no tier before it had found, whether they fit or not.</param>
-/// <param name="Duration">How long it took.</param>
+/// <summary>The statistics for one tier of a tool search.</summary>
+/// <param name="Name">The tier name: "registry", "dht" or "gossip".</param>
+/// <param name="Found">The number of tools that this tier found and earlier tiers did not, before filtering.</param>
+/// <param name="Duration">The time spent searching the tier.</param>
 public sealed record DiscoveryTier(string Name, int Found, TimeSpan Duration);
 
-/// <summary>What a call gave.</summary>
-/// <param name="Ok">Whether the tool did what was asked.</param>
-/// <param name="Content">Text for a model or a person.</param>
-/// <param name="Structured">JSON text, when the tool gives some.</param>
-/// <param name="Error">Why not.</param>
-/// <param name="Duration">From the command to the result.</param>
-/// <param name="Cost">What the session paid.</param>
-/// <param name="Receipt">The payee's receipt, when something was paid.</param>
+/// <summary>The result of a tool call.</summary>
+/// <param name="Ok">Whether the tool succeeded.</param>
+/// <param name="Content">The result as text for a model or a person.</param>
+/// <param name="Structured">The result as JSON text, or null if the tool returned no structured output.</param>
+/// <param name="Error">The error message, if the tool failed.</param>
+/// <param name="Duration">The time from receiving the command to receiving the result.</param>
+/// <param name="Cost">The amount charged to the session.</param>
+/// <param name="Receipt">The payee's receipt, or null if nothing was paid.</param>
 public sealed record InvocationResult(bool Ok, string Content, string? Structured, string? Error, TimeSpan Duration, Amount Cost, PaymentReceipt? Receipt)
 {
-    /// <summary>The result as MCP's content blocks; empty when <see cref="Content"/> is all of it.</summary>
+    /// <summary>The result as MCP content blocks. Empty if <see cref="Content"/> holds the entire result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
 
-    /// <summary>What the result had and this one has not, in a sentence; null when it is whole.</summary>
+    /// <summary>A sentence that describes the omitted part of the result, or null if the result is complete.</summary>
     public string? LeftOut { get; init; }
 
-    /// <summary>It was paid, and what it gave has not come: the same call, with its idempotency key, may still get it.</summary>
+    /// <summary>Whether the call was paid but its result never arrived. A retry with the same idempotency key may still retrieve the result.</summary>
     public bool IsLost { get; init; }
 
-    /// <summary>What was paid and given back, because the tool failed; not in <see cref="Cost"/>.</summary>
+    /// <summary>The amount refunded because the tool failed. This amount is excluded from <see cref="Cost"/>.</summary>
     public Amount Refunded { get; init; }
 
-    /// <summary>The session with the step that this call added to its trace; null when the call was made before.</summary>
+    /// <summary>The session, with the step that this call added to its trace, or null for a retry of an earlier call.</summary>
     public SessionView? Session { get; init; }
 }
 
-/// <summary>A payee's word that a voucher counts.</summary>
-/// <param name="ChannelId"><c>0x</c> and 64 hex digits.</param>
-/// <param name="RequestId">The paid request.</param>
+/// <summary>A payee's confirmation that it accepted a voucher.</summary>
+/// <param name="ChannelId">The channel ID: <c>0x</c> followed by 64 hex digits.</param>
+/// <param name="RequestId">The ID of the paid request.</param>
 /// <param name="Accepted">The highest accepted cumulative amount.</param>
-/// <param name="Spent">What of it is used.</param>
+/// <param name="Spent">The part of the accepted amount that has been spent.</param>
 public sealed record PaymentReceipt(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent);

@@ -1,51 +1,51 @@
 namespace Hyperspace.Contracts.Transport;
 
-/// <summary>Messages of the connection actor.</summary>
+/// <summary>Commands for the connection actor.</summary>
 public static class ConnectionCommands
 {
-    /// <summary>Dials a multiaddr, with or without <c>/p2p/…</c>. Answered with <see cref="Dialled"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Dials a multiaddr, with or without a <c>/p2p/…</c> suffix. Replies with <see cref="Dialled"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Dial(string Address);
 
-    /// <summary>Closes every connection to a peer. Answered with <see cref="Closed"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Closes all connections to a peer. Replies with <see cref="Closed"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Close(string PeerId);
 
-    /// <summary>Answered with <see cref="Connections"/>.</summary>
+    /// <summary>Lists the connected peers. Replies with <see cref="Connections"/>.</summary>
     public sealed record List;
 
     /// <summary>
-    /// The sender receives <see cref="PeerUp"/>, <see cref="PeerChanged"/> and <see cref="PeerDown"/> until it stops or unsubscribes.
-    /// Answered with <see cref="ConnectionsSubscribed"/>, and again whenever news may have been missed.
+    /// Subscribes the sender to <see cref="PeerUp"/>, <see cref="PeerChanged"/> and <see cref="PeerDown"/> events until it stops or unsubscribes. Replies with
+    /// <see cref="ConnectionsSubscribed"/>, and sends that message again whenever events may have been missed.
     /// </summary>
     public sealed record Subscribe;
 
-    /// <summary>The sender receives no more.</summary>
+    /// <summary>Unsubscribes the sender from connection events.</summary>
     public sealed record Unsubscribe;
 }
 
-/// <summary>A connected peer that said who it is.</summary>
-/// <param name="PeerId">Its id.</param>
-/// <param name="Addresses">Where it can be reached, as far as is known.</param>
-/// <param name="Protocols">What it speaks.</param>
-/// <param name="AgentVersion">What it runs; empty when it did not tell.</param>
+/// <summary>A connected peer that has completed the identify exchange.</summary>
+/// <param name="PeerId">The peer ID.</param>
+/// <param name="Addresses">The peer's known addresses.</param>
+/// <param name="Protocols">The protocols that the peer supports.</param>
+/// <param name="AgentVersion">The peer's program name and version, or an empty string if not reported.</param>
 public sealed record ConnectedPeer(string PeerId, IReadOnlyList<string> Addresses, IReadOnlyList<string> Protocols, string AgentVersion);
 
-/// <summary>The connection stands.</summary>
+/// <summary>Confirms that a connection to a peer is established.</summary>
 public sealed record Dialled(string PeerId);
 
-/// <summary>No connection to the peer stands.</summary>
+/// <summary>Confirms that all connections to a peer are closed.</summary>
 public sealed record Closed(string PeerId);
 
-/// <summary>The peers that are connected now.</summary>
+/// <summary>The currently connected peers.</summary>
 public sealed record Connections(IReadOnlyList<ConnectedPeer> Peers);
 
-/// <summary>The subscription stands; these peers are connected, whatever was told before.</summary>
+/// <summary>Confirms a subscription to connection events. The list of connected peers supersedes all earlier events.</summary>
 public sealed record ConnectionsSubscribed(IReadOnlyList<ConnectedPeer> Peers);
 
-/// <summary>A peer connected and said who it is.</summary>
+/// <summary>Reports that a peer connected and completed the identify exchange.</summary>
 public sealed record PeerUp(ConnectedPeer Peer);
 
-/// <summary>A connected peer has other protocols or addresses, or was gone for a moment.</summary>
+/// <summary>Reports that a connected peer changed its protocols or addresses, or reconnected after a brief interruption.</summary>
 public sealed record PeerChanged(ConnectedPeer Peer);
 
-/// <summary>The last connection to a peer is gone.</summary>
+/// <summary>Reports that the last connection to a peer was closed.</summary>
 public sealed record PeerDown(string PeerId);

@@ -1,38 +1,38 @@
 namespace Hyperspace.Contracts.Transport;
 
-/// <summary>Messages of the DHT actor. Each is answered as told, or with a <see cref="Refusal"/>.</summary>
+/// <summary>Commands for the DHT actor. Each command receives its documented reply or a <see cref="Refusal"/>.</summary>
 public static class DhtCommands
 {
-    /// <summary>Looks for a peer's addresses. Answered with <see cref="DhtPeer"/>; without addresses when nobody knows it.</summary>
+    /// <summary>Looks up a peer's addresses. Replies with a <see cref="DhtPeer"/>, which has no addresses if the peer was not found.</summary>
     public sealed record FindPeer(string PeerId);
 
-    /// <summary>Looks for providers of a key (SHA-256 multihash, 34 bytes). Answered with <see cref="DhtProviders"/>.</summary>
+    /// <summary>Looks up the providers of a key (a 34-byte SHA-256 multihash). Replies with <see cref="DhtProviders"/>.</summary>
     public sealed record FindProviders(byte[] Multihash, int Limit);
 
-    /// <summary>Announces that this peer provides a key, from now on. Answered with <see cref="DhtProvided"/>.</summary>
+    /// <summary>Starts announcing this peer as a provider of a key. Replies with <see cref="DhtProvided"/>.</summary>
     public sealed record Provide(byte[] Multihash);
 
-    /// <summary>Announces it no longer; not answered.</summary>
+    /// <summary>Stops announcing this peer as a provider of a key. No reply is sent.</summary>
     public sealed record Unprovide(byte[] Multihash);
 
-    /// <summary>Stores a record. Answered with <see cref="DhtStored"/>.</summary>
+    /// <summary>Stores a record in the DHT. Replies with <see cref="DhtStored"/>.</summary>
     public sealed record Put(byte[] Key, byte[] Value);
 
-    /// <summary>Looks for a record. Answered with <see cref="DhtValue"/>.</summary>
+    /// <summary>Looks up a record in the DHT. Replies with <see cref="DhtValue"/>.</summary>
     public sealed record Get(byte[] Key);
 }
 
-/// <summary>A peer and where it can be reached.</summary>
+/// <summary>A peer and its addresses.</summary>
 public sealed record DhtPeer(string PeerId, IReadOnlyList<string> Addresses);
 
-/// <summary>Who provides a key.</summary>
+/// <summary>The providers of a key.</summary>
 public sealed record DhtProviders(IReadOnlyList<DhtPeer> Peers);
 
-/// <summary>So many other peers took the announcement.</summary>
+/// <summary>The number of other peers that accepted a provider announcement.</summary>
 public sealed record DhtProvided(int Peers);
 
-/// <summary>So many other peers took the record.</summary>
+/// <summary>The number of other peers that accepted a record.</summary>
 public sealed record DhtStored(int Peers);
 
-/// <summary>The best value found; null when there is none.</summary>
+/// <summary>The best value found for a key. The value is null if no record was found.</summary>
 public sealed record DhtValue(byte[]? Value);

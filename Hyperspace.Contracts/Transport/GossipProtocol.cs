@@ -1,41 +1,45 @@
 namespace Hyperspace.Contracts.Transport;
 
-/// <summary>Messages of the gossip actor.</summary>
+/// <summary>Commands for the gossip actor.</summary>
 public static class GossipCommands
 {
-    /// <summary>Publishes on a topic. Answered with <see cref="GossipPublished"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Publishes a message to a topic. Replies with <see cref="GossipPublished"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Publish(string Topic, byte[] Data);
 
     /// <summary>
-    /// The sender gets every <see cref="GossipReceived"/> of the topic until it stops or unsubscribes. Answered with
+    /// Subscribes the sender to a topic. The sender receives a <see cref="GossipReceived"/> for each message until it stops or unsubscribes. Replies with
     /// <see cref="GossipSubscribed"/>.
     /// </summary>
-    /// <param name="Topic">The topic.</param>
-    /// <param name="WithOwn">Also what this peer publishes on it.</param>
+    /// <param name="Topic">The topic name.</param>
+    /// <param name="WithOwn">Whether to also deliver messages that this peer publishes.</param>
     public sealed record Subscribe(string Topic, bool WithOwn = false);
 
-    /// <summary>The sender receives no more of the topic.</summary>
+    /// <summary>Unsubscribes the sender from a topic.</summary>
     public sealed record Unsubscribe(string Topic);
 }
 
-/// <summary>The message is on its way.</summary>
+/// <summary>Confirms that a message is being published.</summary>
 public sealed record GossipPublished(string Topic, byte[] MessageId);
 
-/// <summary>The subscription stands.</summary>
+/// <summary>Confirms a subscription to a topic.</summary>
 public sealed record GossipSubscribed(string Topic);
 
-/// <summary>A message on a topic.</summary>
-/// <param name="Topic">The topic.</param>
-/// <param name="From">Its author's peer id; empty when this peer published it.</param>
-/// <param name="Data">The bytes.</param>
+/// <summary>A message received on a gossip topic.</summary>
+/// <param name="Topic">The topic name.</param>
+/// <param name="From">The author's peer ID, or an empty string if this peer published the message.</param>
+/// <param name="Data">The message payload.</param>
 public sealed record GossipReceived(string Topic, string From, byte[] Data)
 {
-    /// <summary>What the topic's validator read of the bytes; null when it read nothing, or in another process of this peer.</summary>
+    /// <summary>
+    /// The record that the topic's validator parsed from the payload. Null if the validator parsed nothing, or if the message was forwarded from another
+    /// process of this peer.
+    /// </summary>
     [System.Runtime.Serialization.IgnoreDataMember]
     public object? Record { get; init; }
 }
 
 /// <summary>
-/// Messages of a topic, gossiped or given by a neighbour because this peer had missed them. Answered with <c>Done</c> when they are merged.
+/// A batch of messages for one topic, received by gossip or fetched from a connected peer after being missed. The receiver replies with <c>Done</c> after
+/// merging them.
 /// </summary>
 public sealed record GossipBatch(IReadOnlyList<GossipReceived> Messages);

@@ -8,22 +8,25 @@ using Hyperspace.Contracts.Wire;
 
 namespace AkkaRemote;
 
-/// <summary>An actor system that asks a peer. A program that has an actor system already adds the settings and the setup to its own.</summary>
+/// <summary>
+/// An actor system that sends requests to a peer over Akka.Remote. If your program already has an actor system, add this class's settings and TLS setup to it
+/// instead.
+/// </summary>
 public sealed class PeerConnection : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
     private readonly ActorSystem _system;
     private readonly ActorSelection _peer;
 
-    /// <param name="address">What the peer prints as "akka".</param>
-    /// <param name="keyFile">What 'hyperspace akka allow' wrote.</param>
+    /// <param name="address">The address that the peer prints under the label "akka".</param>
+    /// <param name="keyFile">The key file created by 'hyperspace akka allow'.</param>
     public PeerConnection(string address, string keyFile)
     {
         var certificates = X509CertificateLoader.LoadPkcs12CollectionFromFile(keyFile, null);
         var own = certificates.Single(certificate => certificate.HasPrivateKey);
         var peers = certificates.Single(certificate => !certificate.HasPrivateKey);
 
-        // The peer is known by its certificate, byte by byte; no name or authority says more.
+        // Pin the peer's certificate by comparing its exact bytes. Host names and certificate authorities are not checked.
         var tls = new DotNettySslSetup(own, suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
             presented is not null && presented.RawDataMemory.Span.SequenceEqual(peers.RawData)
         );
@@ -51,19 +54,19 @@ public sealed class PeerConnection : IAsyncDisposable
         _peer = _system.ActorSelection(address);
     }
 
-    /// <summary>Asks, and returns the answer that belongs to the request.</summary>
-    /// <exception cref="InvalidOperationException">The peer refused; the message says why.</exception>
-    /// <exception cref="AskTimeoutException">It did not answer: it is away, or the key was withdrawn.</exception>
+    /// <summary>Sends a request to the peer and returns its response.</summary>
+    /// <exception cref="InvalidOperationException">The peer rejected the request. The exception message contains the reason.</exception>
+    /// <exception cref="AskTimeoutException">The peer did not respond, because it is unreachable or the key was revoked.</exception>
     public async Task<TAnswer> AskAsync<TAnswer>(IMessage request, TimeSpan? timeout = null)
         where TAnswer : class, IMessage =>
         await _peer.Ask<IMessage>(request, timeout ?? Timeout) switch
         {
             TAnswer answer => answer,
             RequestRefused refused => throw new InvalidOperationException($"{refused.Code}: {refused.Message}"),
-            var other => throw new InvalidOperationException($"{request.Descriptor.Name} was answered with {other.Descriptor.Name}."),
+            var other => throw new InvalidOperationException($"Unexpected response to {request.Descriptor.Name}: {other.Descriptor.Name}."),
         };
 
-    /// <summary>Tells the peer something that it does not answer.</summary>
+    /// <summary>Sends a message to the peer without waiting for a response.</summary>
     public void Tell(object message) => _peer.Tell(message);
 
     /// <inheritdoc/>

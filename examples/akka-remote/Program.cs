@@ -15,7 +15,7 @@ var session = await peer.AskAsync<SessionInfo>(
         Budget = new BudgetTerms { MaxMicro = 500_000, Currency = "USDC" },
     }
 );
-Console.WriteLine($"session {session.Id} may spend {session.Budget.MaxMicro / 1e6} {session.Budget.Currency}");
+Console.WriteLine($"session {session.Id} has a budget of {session.Budget.MaxMicro / 1e6} {session.Budget.Currency}");
 
 await peer.AskAsync<StoredNote>(new StoreNote { ContentJson = "\"The order system is called Ada.\"" });
 var recalled = await peer.AskAsync<RecalledNotes>(new RecallNotes { Query = "what is the order system called" });
