@@ -16,29 +16,31 @@ using LogLevel = Akka.Event.LogLevel;
 
 namespace Hyperspace.Actors;
 
-/// <summary>The engine that every primitive runs on.</summary>
+/// <summary>Extension methods that configure the Akka.NET engine on which all primitives run.</summary>
 public static class EngineExtensions
 {
-    /// <summary>The name of a peer's actor system. That of a cluster has its term, so that nobody joins it with an earlier one.</summary>
+    /// <summary>
+    /// Returns the name of a peer's actor system. In a cluster the name includes the term, so that a process from an earlier term cannot join.
+    /// </summary>
     public static string SystemName(PeerOptions options) =>
         options is { Cluster: not null, Database.Term: var term } ? string.Create(CultureInfo.InvariantCulture, $"hyperspace-{term}") : "hyperspace";
 
     /// <summary>
-    /// The two journals of <see cref="Journals"/> and serialization of known types only. With <see cref="PeerOptions.Cluster"/> the process is one
-    /// of a cluster: its gateway, or with <see cref="PeerOptions.Gateway"/> a member.
+    /// Configures the two <see cref="Journals"/> and restricts serialization to known types. If <see cref="PeerOptions.Cluster"/> is set, the process is part
+    /// of a cluster: a member if <see cref="PeerOptions.Gateway"/> is also set, and otherwise the gateway.
     /// </summary>
     public static AkkaConfigurationBuilder WithHyperspaceEngine(this AkkaConfigurationBuilder builder, PeerOptions options, ILoggerFactory loggerFactory) =>
         builder
             .AddSetup(new HostLoggerSetup(loggerFactory))
             .ConfigureLoggers(loggers =>
             {
-                // What is written of it, the filters of the host decide.
+                // The host's log filters decide which of these events are written.
                 loggers.LogLevel = LogLevel.InfoLevel;
                 loggers.ClearLoggers();
                 loggers.AddLogger<HostLogger>();
             })
             .AddHocon(Settings, HoconAddMode.Prepend)
-            // An extension that finds its defaults missing adds them, and has all serializers made anew while other threads use them.
+            // Add the defaults up front. Otherwise the extension adds them itself, which recreates all serializers while other threads are using them.
             .AddHocon(Akka.Persistence.Persistence.DefaultConfig(), HoconAddMode.Append)
             .WithCluster(options)
             .WithJournals(options)

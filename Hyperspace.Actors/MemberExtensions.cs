@@ -20,13 +20,20 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors;
 
-/// <summary>A process that shares the work of the one that runs a peer: sessions, channels and the calls of other peers (ADR-0060).</summary>
+/// <summary>
+/// Extension methods that host a cluster member: a follower process that handles a share of the peer's sessions, channels and inbound calls (ADR-0060).
+/// </summary>
 public static class MemberExtensions
 {
-    /// <summary>What members must have in common with their gateway: messages between them are of one build only.</summary>
+    /// <summary>
+    /// A digest that identifies this build. A member must have the same digest as its gateway, because cluster messages are compatible only within one build.
+    /// </summary>
     public static string Build { get; } = Digest($"{typeof(PeerOptions).Module.ModuleVersionId} {typeof(Refusal).Module.ModuleVersionId}");
 
-    /// <summary>The same for the settings by which channels and calls are decided: a buyer must get the same terms from each process.</summary>
+    /// <summary>
+    /// Returns a digest of the settings that affect channels and calls. A member must have the same digest as its gateway, so that a buyer gets the same terms
+    /// from every process.
+    /// </summary>
     public static string SettingsOf(PeerOptions options) =>
         Digest(
             string.Join(
@@ -56,8 +63,8 @@ public static class MemberExtensions
         );
 
     /// <summary>
-    /// Adds a member to a host, which needs logging. <paramref name="options"/> name its address, the gateway's, and the database with the gateway's term. Its
-    /// actor system ends when it is in the cluster no more.
+    /// Adds a cluster member to a host that has logging configured. <paramref name="options"/> must specify the member's address, the gateway's address, and
+    /// the database with the gateway's term. The actor system terminates when the member leaves the cluster.
     /// </summary>
     public static IServiceCollection AddHyperspaceMember(this IServiceCollection services, PeerOptions options)
     {
@@ -65,7 +72,7 @@ public static class MemberExtensions
         services.AddSingleton(options);
         services.AddSingleton(s => IdentityStore.LoadOrCreate(options.DataDirectory, s.GetRequiredService<TimeProvider>()));
 
-        // It signs receipts and refunds, of which none replaces another. Records that do are signed by the gateway alone.
+        // A member signs only receipts and refunds, which never supersede each other. Only the gateway signs records that supersede earlier ones.
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>()));
         services.AddChains();
         services.AddTrust();
@@ -79,10 +86,10 @@ public static class MemberExtensions
         );
     }
 
-    /// <summary>Has the member of a host that has started join its gateway.</summary>
-    /// <exception cref="TimeoutException">The gateway has not taken it in time.</exception>
-    /// <exception cref="ActorNotFoundException">The gateway can't be reached.</exception>
-    /// <exception cref="OperationCanceledException">The member has ended meanwhile.</exception>
+    /// <summary>Joins the member to its gateway's cluster. Call this after the host has started.</summary>
+    /// <exception cref="TimeoutException">The gateway did not accept the member in time.</exception>
+    /// <exception cref="ActorNotFoundException">The gateway is unreachable.</exception>
+    /// <exception cref="OperationCanceledException">The member terminated before it joined.</exception>
     public static Task JoinGatewayAsync(this IServiceProvider member) =>
         member
             .GetRequiredService<ActorSystem>()

@@ -30,10 +30,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors;
 
-/// <summary>A whole peer, in the order in which its parts depend on each other.</summary>
+/// <summary>Extension methods that register all components of a peer in dependency order.</summary>
 public static class PeerExtensions
 {
-    /// <summary>Adds a peer to a host: identity, network, engine and every primitive. The host needs logging.</summary>
+    /// <summary>Adds a peer (identity, network, engine and all primitives) to a host that has logging configured.</summary>
     public static IServiceCollection AddHyperspacePeer(this IServiceCollection services, PeerOptions options)
     {
         services.TryAddSingleton(TimeProvider.System);
@@ -77,7 +77,7 @@ public static class PeerExtensions
                     registry =>
                         [
                             Ratings.Set(registry.Get<ActorKeys.Reputation>()),
-                            // Of others' settlements a light peer needs none.
+                            // A light peer does not need other peers' settlements.
                             .. options.Profile == PeerProfile.Light ? [] : (ReplicatedSet[])[SettlementRecords.Set(registry.Get<ActorKeys.Ledger>())],
                         ],
                     resolver => author => resolver.GetService<ITrust>().WeightOf(author) > 0

@@ -19,7 +19,7 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors;
 
 /// <summary>
-/// What this build reads of journals and of the stores beside them, for processes of several builds that take a peer over from each other.
+/// The journal and store formats that this build can read. Used to check compatibility when a peer fails over between processes of different builds.
 /// </summary>
 public static class PeerFormats
 {
@@ -38,7 +38,10 @@ public static class PeerFormats
         ("tools", ToolsJournal.Format),
     ];
 
-    /// <summary>Each kind of event and snapshot, as <c>state/session-begun:1</c>, and each form of a file. A build writes no others than it reads.</summary>
+    /// <summary>
+    /// The name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. A build writes only formats that it can also
+    /// read.
+    /// </summary>
     public static IReadOnlyList<string> All { get; } =
     [
         .. Formats.SelectMany(format => format.Format.Manifests.Select(manifest => $"{format.Name}/{manifest}")),
@@ -47,9 +50,9 @@ public static class PeerFormats
         SharedStore.Format,
     ];
 
-    /// <summary>The files in a data directory of all stores whose rows are in the database, where a peer has one.</summary>
-    /// <param name="dataDirectory">Has them.</param>
-    /// <param name="tell">Told how far long work is, when they can't be kept up, and when one is put aside.</param>
+    /// <summary>Creates the local mirrors of all stores whose rows are in the peer's database, for a peer that uses a database.</summary>
+    /// <param name="dataDirectory">The directory that contains the mirror files.</param>
+    /// <param name="tell">Receives messages about the progress of long operations, synchronization failures, and mirror files that were moved aside.</param>
     public static Replicas ReplicasIn(string dataDirectory, Action<string> tell) =>
         new([NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, ShownPrices.Shared, LedgerFile.Shared], dataDirectory, tell);
 }

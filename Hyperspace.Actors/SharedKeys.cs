@@ -4,11 +4,13 @@ using Hyperspace.Actors.Micropayments.Mpp;
 
 namespace Hyperspace.Actors;
 
-/// <summary>The keys that all processes of a peer must have the same, beside its identity.</summary>
+/// <summary>The keys, other than the identity key, that must be the same in all processes of a peer.</summary>
 public static class SharedKeys
 {
-    /// <summary>Makes those that a data directory has not: a peer makes them when it first needs them, and each process would make its own.</summary>
-    /// <exception cref="InvalidDataException">One that is there is damaged.</exception>
+    /// <summary>
+    /// Creates any shared keys that are missing from a data directory. A peer normally creates them on first use, which would give each process different keys.
+    /// </summary>
+    /// <exception cref="InvalidDataException">An existing key file is corrupt.</exception>
     public static void Make(string dataDirectory)
     {
         PrivateNotes.LoadOrCreate(dataDirectory).Dispose();

@@ -14,15 +14,15 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Actors.Cluster;
 
-/// <summary>Makes a process the gateway of a cluster, or a member of one (ADR-0060).</summary>
+/// <summary>Extension methods that make a process the gateway or a member of a cluster (ADR-0060).</summary>
 internal static class ClusterExtensions
 {
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Listens for the other processes by mutual TLS. The gateway founds the cluster, and the host's start returns when it is up. A member joins by
-    /// <see cref="JoinGatewayAsync"/>.
+    /// Configures clustering and listens for the other processes over mutual TLS. A gateway founds the cluster, and the host's startup completes when the
+    /// cluster is up. A member joins by calling <see cref="JoinGatewayAsync"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithCluster(this AkkaConfigurationBuilder builder, ClusterEndpoint endpoint, PeerOptions options)
     {
@@ -40,15 +40,17 @@ internal static class ClusterExtensions
         return cluster.IsGateway ? builder.AddStartup((system, _) => UpAsync(system)) : builder;
     }
 
-    /// <summary>At a member that has started: registers the gateway's actors under <paramref name="keys"/>, and then joins. Shards come at once.</summary>
-    /// <exception cref="OperationCanceledException">Its actor system has ended meanwhile.</exception>
+    /// <summary>
+    /// Registers the gateway's actors under <paramref name="keys"/> on a started member, then joins the cluster. The member receives shards immediately.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The actor system terminated before it joined.</exception>
     public static async Task JoinGatewayAsync(this ActorSystem system, IActorRegistry registry, params Type[] keys)
     {
-        // What an actor system was waiting for when it ended does not end with it.
+        // Pending operations do not complete when their actor system terminates, so also wait for termination.
         var joining = JoinAsync(system, registry, keys);
         if (await Task.WhenAny(joining, system.WhenTerminated).ConfigureAwait(false) != joining)
         {
-            throw new OperationCanceledException("The cluster ended before this process was in it.");
+            throw new OperationCanceledException("The cluster shut down before this process could join it.");
         }
 
         await joining.ConfigureAwait(false);
@@ -63,7 +65,7 @@ internal static class ClusterExtensions
         foreach (var key in keys)
         {
             var found = await cluster.Gateway.Ask<ActorIdentity>(new GatewayCommands.FindActor(key.Name), JoinTimeout).ConfigureAwait(false);
-            registry.TryRegister(key, found.Subject ?? throw new InvalidOperationException($"The gateway has no actor of the key {key.Name}."));
+            registry.TryRegister(key, found.Subject ?? throw new InvalidOperationException($"The gateway has no actor registered under the key {key.Name}."));
         }
 
         Akka.Cluster.Cluster.Get(system).Join(cluster.GatewayAddress);
@@ -80,7 +82,7 @@ internal static class ClusterExtensions
         {
             cluster.Reporter = system.ActorOf(ActorProps.Of(() => new ReporterActor(cluster)), "reporter");
 
-            // Before its shards are handed over.
+            // Drain calls before this member's shards are handed off.
             shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "end-calls", async () =>
             {
                 await cluster.Inbound.StopAsync(isWaitedFor: !akka.IsTerminated && akka.SelfMember.Status != MemberStatus.Down).ConfigureAwait(false);
@@ -92,7 +94,7 @@ internal static class ClusterExtensions
         cluster.Gateway = system.ActorOf(ActorProps.Of(() => new GatewayActor(cluster, registry)), GatewayActor.Name);
         akka.Join(akka.SelfAddress);
 
-        // Nobody is left to take shards, so it does not leave in Akka's order, which would take a second of the time in which nobody serves.
+        // No process remains to receive the shards, so skip Akka's graceful leave, which would add a second of downtime.
         shutdown.AddTask(CoordinatedShutdown.PhaseBeforeClusterShutdown, "end-cluster", async () =>
         {
             var removed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -109,8 +111,8 @@ internal static class ClusterExtensions
         return up.Task.WaitAsync(JoinTimeout);
     }
 
-    // The cluster is small, and founded while nobody serves: the waits that let a large one converge are cut short. Its coordinators are the gateway's and
-    // never move, so nothing of theirs has to be known to a majority.
+    // The cluster is small and is founded during downtime, so the delays that help a large cluster converge are shortened. The shard coordinators run on the
+    // gateway and never move, so their state needs no majority.
     private static string Settings =>
         $$"""
             akka {

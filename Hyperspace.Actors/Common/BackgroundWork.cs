@@ -5,26 +5,26 @@ using Akka.Event;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>How far something is that takes long.</summary>
-/// <param name="What">What is done, as "Indexing the documents of /docs".</param>
-/// <param name="Done">How much of it is done.</param>
-/// <param name="Total">How much there is, as far as that is known; 0: nobody counts.</param>
-/// <param name="Said">The last words of the program that does it; empty when there are none.</param>
-/// <param name="Elapsed">Since it began.</param>
+/// <summary>The progress of a long-running operation.</summary>
+/// <param name="What">A description of the operation, for example "Indexing the documents of /docs".</param>
+/// <param name="Done">The number of units completed.</param>
+/// <param name="Total">The total number of units as currently known, or 0 if progress is not counted.</param>
+/// <param name="Said">The latest output of the program that performs the operation, or an empty string if there is none.</param>
+/// <param name="Elapsed">The time since the operation started.</param>
 public sealed record WorkProgress(string What, long Done, long Total, string Said, TimeSpan Elapsed)
 {
-    /// <summary>One sentence for people.</summary>
+    /// <summary>Formats the progress as one human-readable line.</summary>
     public override string ToString()
     {
         var counted = Total > 0 ? string.Create(CultureInfo.InvariantCulture, $": {Done} of {Total}") : "";
-        var said = Said.Length > 0 ? $". It said last: {Said}" : "";
-        return string.Create(CultureInfo.InvariantCulture, $"{What}{counted}, {Elapsed.TotalSeconds:0} s so far{said}");
+        var said = Said.Length > 0 ? $". Last output: {Said}" : "";
+        return string.Create(CultureInfo.InvariantCulture, $"{What}{counted}, {Elapsed.TotalSeconds:0} s elapsed{said}");
     }
 }
 
 /// <summary>
-/// What a peer does that others wait for, and how far it is: first indexes, records that it missed, programs that are downloaded. It is listed once it has
-/// taken two seconds, and logged from ten seconds on.
+/// Tracks the progress of long-running operations that callers may be waiting for, such as initial indexing, fetching missed records and downloading programs.
+/// An operation is listed after two seconds and logged after ten seconds.
 /// </summary>
 public sealed class BackgroundWork : IExtension
 {
@@ -33,28 +33,28 @@ public sealed class BackgroundWork : IExtension
 
     private BackgroundWork() { }
 
-    /// <summary>What is under way now, the oldest first.</summary>
+    /// <summary>The operations currently in progress, oldest first.</summary>
     public IReadOnlyList<WorkProgress> Underway =>
         [.. _underway.Keys.Select(item => item.Progress).Where(progress => progress.Elapsed >= ListedAfter).OrderByDescending(progress => progress.Elapsed)];
 
-    /// <summary>That of a peer.</summary>
+    /// <summary>Returns the tracker of a peer's actor system.</summary>
     public static BackgroundWork Of(ActorSystem peer) => peer.WithExtension<BackgroundWork, Provider>();
 
-    /// <summary>Begins pieces of work whose lines are in the log of a part of the peer.</summary>
-    /// <param name="peer">The peer.</param>
-    /// <param name="part">Names the logger.</param>
-    /// <param name="time">The time.</param>
+    /// <summary>Returns a delegate that starts tracked operations and logs their progress under a component's logger.</summary>
+    /// <param name="peer">The peer's actor system.</param>
+    /// <param name="part">The type that names the logger.</param>
+    /// <param name="time">The time provider.</param>
     internal static BeginWork Of(ActorSystem peer, Type part, TimeProvider time)
     {
         var (work, log) = (Of(peer), Logging.GetLogger(peer, part));
         return (what, said) => work.Begin(what, said, time, sentence => log.Info("{0}", sentence));
     }
 
-    /// <summary>Begins a piece of work, which ends when it is disposed.</summary>
-    /// <param name="what">What is done, as "Indexing the documents of /docs".</param>
-    /// <param name="said">The last words of the program that does it.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="tell">Receives the lines of the log.</param>
+    /// <summary>Starts tracking an operation. Dispose the returned item when the operation ends.</summary>
+    /// <param name="what">A description of the operation, for example "Indexing the documents of /docs".</param>
+    /// <param name="said">Returns the latest output of the program that performs the operation.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="tell">Receives the progress log lines.</param>
     internal WorkItem Begin(string what, Func<string>? said, TimeProvider time, Action<string> tell)
     {
         var item = new WorkItem(what, said, time, tell, ended => _underway.TryRemove(ended, out _));
@@ -68,12 +68,12 @@ public sealed class BackgroundWork : IExtension
     }
 }
 
-/// <summary>Begins a piece of long work; dispose it when it is over.</summary>
-/// <param name="what">What is done, as "Indexing the documents of /docs".</param>
-/// <param name="said">The last words of the program that does it.</param>
+/// <summary>Starts tracking a long-running operation. Dispose the returned item when the operation ends.</summary>
+/// <param name="what">A description of the operation, for example "Indexing the documents of /docs".</param>
+/// <param name="said">Returns the latest output of the program that performs the operation.</param>
 internal delegate WorkItem BeginWork(string what, Func<string>? said = null);
 
-/// <summary>A piece of long work.</summary>
+/// <summary>A long-running operation tracked by <see cref="BackgroundWork"/>.</summary>
 internal sealed class WorkItem : IDisposable
 {
     private static readonly TimeSpan FirstLine = TimeSpan.FromSeconds(10);
@@ -95,10 +95,10 @@ internal sealed class WorkItem : IDisposable
         _timer = time.CreateTimer(_ => Tell(), null, FirstLine, LaterLines);
     }
 
-    /// <summary>How far it is.</summary>
+    /// <summary>The current progress of the operation.</summary>
     public WorkProgress Progress => new(_what, Interlocked.Read(ref _done), Interlocked.Read(ref _total), _said?.Invoke() ?? "", _time.GetElapsedTime(_since));
 
-    /// <summary>It has come so far.</summary>
+    /// <summary>Updates the completed and total counts.</summary>
     public void Report(long done, long total)
     {
         Interlocked.Exchange(ref _done, done);
@@ -111,7 +111,7 @@ internal sealed class WorkItem : IDisposable
         _ended(this);
         if (_isTold)
         {
-            _tell(string.Create(CultureInfo.InvariantCulture, $"{_what}: ended after {_time.GetElapsedTime(_since).TotalSeconds:0} s"));
+            _tell(string.Create(CultureInfo.InvariantCulture, $"{_what}: finished after {_time.GetElapsedTime(_since).TotalSeconds:0} s"));
         }
     }
 

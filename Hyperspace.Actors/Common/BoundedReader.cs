@@ -4,14 +4,14 @@ using System.Text.Unicode;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Reads untrusted bodies up to a limit, whatever length they declare.</summary>
+/// <summary>Reads untrusted message bodies up to a size limit, regardless of their declared length.</summary>
 internal static class BoundedReader
 {
-    /// <summary>The whole body, or null when it is longer than <paramref name="limit"/> bytes.</summary>
+    /// <summary>Reads the whole body, or returns null if it exceeds <paramref name="limit"/> bytes.</summary>
     public static async Task<byte[]?> ReadAsync(Stream body, int limit, CancellationToken cancellationToken) =>
         await ReadUpToAsync(body, limit, cancellationToken).ConfigureAwait(false) is (var whole, IsCut: false) ? whole : null;
 
-    /// <summary>The body, cut when it is longer than <paramref name="limit"/> bytes.</summary>
+    /// <summary>Reads the body and truncates it to <paramref name="limit"/> bytes.</summary>
     public static async Task<(byte[] Bytes, bool IsCut)> ReadUpToAsync(Stream body, int limit, CancellationToken cancellationToken)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(16 * 1024);
@@ -39,8 +39,8 @@ internal static class BoundedReader
     }
 
     /// <summary>
-    /// The text of a body: in the encoding of its byte order mark, else in the declared charset, else in UTF-8, or in windows-1252 when it is not
-    /// that (as browsers do). Null when the charset is unknown.
+    /// Decodes a body as browsers do. Uses the byte order mark if present, then the declared charset, then UTF-8 if the bytes are valid, and otherwise
+    /// windows-1252. Returns null if the charset is unknown.
     /// </summary>
     public static string? Decode(byte[] body, string? charset)
     {
@@ -57,7 +57,7 @@ internal static class BoundedReader
         return reader.ReadToEnd();
     }
 
-    /// <summary>The encoding that a charset names; null when it is unknown.</summary>
+    /// <summary>Returns the encoding for a charset name, or null if the name is unknown.</summary>
     public static Encoding? EncodingOf(string charset)
     {
         var name = charset.Trim('"', '\'', ' ');

@@ -1,13 +1,13 @@
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Calls that are being served: a process that stops ends them before what they need. Safe for concurrent use.</summary>
+/// <summary>Counts in-flight calls so that a stopping process can drain them before it stops their dependencies. This type is thread-safe.</summary>
 internal sealed class CallsUnderway
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource? _stopped;
     private int _count;
 
-    /// <summary>Counts a call until what this returns is disposed; null when the peer stops.</summary>
+    /// <summary>Counts a call as in flight until the returned object is disposed. Returns null if the peer is stopping.</summary>
     public IDisposable? TryBegin()
     {
         lock (_gate)
@@ -22,7 +22,7 @@ internal sealed class CallsUnderway
         }
     }
 
-    /// <summary>Takes no further ones, and waits for those that are being served; false when some are after that time.</summary>
+    /// <summary>Rejects new calls and waits for in-flight calls to complete. Returns false if any are still in flight after the timeout.</summary>
     public async Task<bool> StopAsync(TimeSpan longest, TimeProvider time)
     {
         lock (_gate)

@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// Inspects received bytes before the reader gets them, so that a body that is too long can be ended. Read-only; owns <paramref name="inner"/>.
+/// A read-only stream that inspects bytes before returning them to the reader, so that an oversized body can be aborted. Owns <paramref name="inner"/>.
 /// </summary>
-/// <param name="inner">What is read.</param>
+/// <param name="inner">The stream to read from.</param>
 internal abstract class CountedStream(Stream inner) : ReadOnlyStream(inner)
 {
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -20,13 +20,13 @@ internal abstract class CountedStream(Stream inner) : ReadOnlyStream(inner)
         return read;
     }
 
-    /// <summary>Called for every read; the reader gets its exception.</summary>
+    /// <summary>Inspects the bytes of each read. An exception thrown here propagates to the reader.</summary>
     protected abstract void Count(ReadOnlySpan<byte> read);
 }
 
-/// <summary>Puts a stream around the body of every answer of an HTTP server.</summary>
-/// <param name="inner">Sends the requests.</param>
-/// <param name="around">Makes the stream of the answer's own one and the answer.</param>
+/// <summary>An HTTP message handler that wraps the body of every response in another stream.</summary>
+/// <param name="inner">The handler that sends the requests.</param>
+/// <param name="around">Creates the wrapper stream from the original body stream and the response.</param>
 internal class WrappedResponses(HttpMessageHandler inner, Func<Stream, HttpResponseMessage, ReadOnlyStream> around) : DelegatingHandler(inner)
 {
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

@@ -3,10 +3,12 @@ using System.Text.Unicode;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Truncates texts to a limit, never inside a character, with a note.</summary>
+/// <summary>Truncates strings to a size limit without splitting a character.</summary>
 public static class CutText
 {
-    /// <summary>The text, of which so many characters are kept at most, with a note of how many are missing.</summary>
+    /// <summary>
+    /// Truncates a string to a maximum length and appends a notice with the number of omitted characters. A string that fits is returned unchanged.
+    /// </summary>
     public static string ToLength(string text, int length)
     {
         if (text.Length <= length)
@@ -17,10 +19,10 @@ public static class CutText
         const int Note = 40;
         var kept = Math.Max(0, length - Note);
         kept -= kept > 0 && char.IsHighSurrogate(text[kept - 1]) ? 1 : 0;
-        return $"{text.AsSpan(0, kept)}\n[cut: {text.Length - kept} more characters]";
+        return $"{text.AsSpan(0, kept)}\n[truncated: {text.Length - kept} more characters]";
     }
 
-    /// <summary>The longest beginning of a text that has at most so many bytes in UTF-8.</summary>
+    /// <summary>Returns the longest prefix of a string that fits in the given number of UTF-8 bytes.</summary>
     public static string ToBytes(string text, int bytes)
     {
         if (Encoding.UTF8.GetByteCount(text) <= bytes)

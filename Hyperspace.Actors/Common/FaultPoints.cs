@@ -3,13 +3,13 @@ using System.Diagnostics;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// Named steps at which a process can be killed as by <c>kill -9</c>, so that tests can show that it recovers from each. Off unless the environment
-/// variable <c>HYPERSPACE_FAULT</c> names a file when the process starts: it then dies at the step whose name stands in that file, which may be
-/// written at any time.
+/// Fault injection for crash recovery tests: named points at which the process kills itself, as with <c>kill -9</c>. Disabled unless the
+/// <c>HYPERSPACE_FAULT</c> environment variable names a file at startup. The process dies when it reaches the point named in that file, which may be written at
+/// any time.
 /// </summary>
 internal static class FaultPoints
 {
-    /// <summary>The environment variable.</summary>
+    /// <summary>The name of the environment variable that enables fault injection.</summary>
     public const string Variable = "HYPERSPACE_FAULT";
 
     private static readonly string? Order = Environment.GetEnvironmentVariable(Variable);
@@ -17,7 +17,7 @@ internal static class FaultPoints
     /// <summary>Whether fault points are enabled.</summary>
     public static bool IsArmed => Order is not null;
 
-    /// <summary>Kills the process if this step is selected.</summary>
+    /// <summary>Kills the process if the trigger file names this point.</summary>
     public static void Hit(string point)
     {
         if (Order is not null && File.Exists(Order) && File.ReadAllText(Order) == point)

@@ -2,13 +2,13 @@ using System.Text;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>The FNV-1a hash of 32 bits: the same for a word on every peer and in every version.</summary>
+/// <summary>The 32-bit FNV-1a hash, which is stable across peers and versions.</summary>
 internal static class Fnv1a
 {
     private const uint Basis = 2166136261;
     private const uint Prime = 16777619;
 
-    /// <summary>The hash of the text's UTF-8 bytes.</summary>
+    /// <summary>Computes the hash of a string's UTF-8 bytes.</summary>
     public static uint Of(string text)
     {
         var hash = Basis;

@@ -6,18 +6,20 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>JSON texts of tools and other peers, which are handed on inside of ours.</summary>
+/// <summary>Sanitizes JSON from tools and other peers before it is embedded in this peer's messages.</summary>
 internal static class OutsideJson
 {
-    /// <summary>Nesting that is carried: a message of the local API may have 64, with what stands around such a text.</summary>
+    /// <summary>
+    /// The maximum nesting depth of untrusted JSON. A local API message allows 64 levels, including the levels that enclose the embedded JSON.
+    /// </summary>
     public const int MaxDepth = 56;
 
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth };
     private static readonly JsonDocumentOptions Strict = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
 
     /// <summary>
-    /// The text as everyone can read and write it again: half a surrogate pair becomes U+FFFD. Null when it is no JSON, is nested deeper than
-    /// <see cref="MaxDepth"/>, or has a name twice in an object.
+    /// Returns JSON that any parser can round-trip, with unpaired surrogates replaced by U+FFFD. Returns null if the input is not valid JSON, is nested deeper
+    /// than <see cref="MaxDepth"/>, or has a duplicate property name.
     /// </summary>
     public static string? Clean(string json)
     {
@@ -34,7 +36,9 @@ internal static class OutsideJson
         }
     }
 
-    /// <summary>The same with letters in place of their escapes: some writers make six bytes of each, and texts have a size limit.</summary>
+    /// <summary>
+    /// Serializes a document without unnecessary Unicode escapes. Some writers escape every non-ASCII character as six bytes, which counts against size limits.
+    /// </summary>
     private static string Unescaped(JsonDocument document)
     {
         var text = new ArrayBufferWriter<byte>();

@@ -1,11 +1,11 @@
 namespace Hyperspace.Actors.Common;
 
-/// <summary>The data directory and its files, which only their owner may read; on Windows the rights of the directory above rule.</summary>
+/// <summary>Creates directories and files that only their owner can access. On Windows, they inherit the permissions of the parent directory.</summary>
 public static class PrivateFiles
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <summary>Makes a directory that only its owner may enter, unless it is there.</summary>
+    /// <summary>Creates a directory that only its owner can access, if it does not exist.</summary>
     public static void MakeDirectory(string path)
     {
         if (OperatingSystem.IsWindows())
@@ -18,10 +18,11 @@ public static class PrivateFiles
         }
     }
 
-    /// <summary>Creates an empty file unless it is there, and takes it from everybody else.</summary>
+    /// <summary>Creates an empty file if it does not exist, and restricts the file to its owner.</summary>
     public static void Touch(string path)
     {
-        // Closing a file ends all POSIX locks that this process has on it, SQLite's too (sqlite.org/howtocorrupt.html, 2.2).
+        // Do not open an existing file: closing it releases all POSIX locks that this process holds on it, including SQLite's (sqlite.org/howtocorrupt.html,
+        // 2.2).
         if (!File.Exists(path))
         {
             Open(path, FileMode.OpenOrCreate).Dispose();
@@ -30,7 +31,7 @@ public static class PrivateFiles
         Close(path);
     }
 
-    /// <summary>Takes a file from everybody but its owner, if it is there.</summary>
+    /// <summary>Restricts a file's permissions to its owner, if the file exists.</summary>
     public static void Close(string path)
     {
         if (!OperatingSystem.IsWindows() && File.Exists(path))
@@ -39,7 +40,7 @@ public static class PrivateFiles
         }
     }
 
-    /// <summary>Writes a whole file: readers see the old one or the new one.</summary>
+    /// <summary>Writes a file atomically, so that readers see either the old or the new content.</summary>
     public static void Write(string path, ReadOnlySpan<byte> bytes)
     {
         var written = path + ".new";

@@ -3,8 +3,8 @@ using System.Net;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// What a process of a peer shows to the others in the database, and what it reads there of the one that runs the peer. Both travel with the look that each
-/// takes twice a second. Safe for concurrent use.
+/// The status that a process publishes in the database, and the leader's status as the process last read it. Both are exchanged in the heartbeat that each
+/// process sends twice a second. This type is thread-safe.
 /// </summary>
 public sealed class ProcessStatus
 {
@@ -18,71 +18,73 @@ public sealed class ProcessStatus
     private volatile string? _activeAddress;
     private volatile IPEndPoint? _api;
 
-    /// <summary>Calls of MCP servers' tools that run in this process now.</summary>
+    /// <summary>The number of MCP tool calls currently running in this process.</summary>
     public int Calls => Volatile.Read(ref _calls);
 
-    /// <summary>Where this process takes connections of those that stand by, as HOST:PORT; null: nowhere.</summary>
+    /// <summary>The address (HOST:PORT) on which this process accepts connections from followers, or null if it accepts none.</summary>
     public string? Address
     {
         get => _address;
         set => _address = value;
     }
 
-    /// <summary>Where the process that runs the peer takes them, as this one read last while it stood by; null: nowhere.</summary>
+    /// <summary>The address on which the leader accepts connections from followers, as of the last heartbeat, or null if there is none.</summary>
     public string? ActiveAddress
     {
         get => _activeAddress;
         set => _activeAddress = value;
     }
 
-    /// <summary>Calls of other peers that this process has served as one of a cluster, since it started.</summary>
+    /// <summary>The number of calls from other peers that this process has served in a cluster since it started.</summary>
     public long Served => Interlocked.Read(ref _served);
 
-    /// <summary>The cluster that this process has founded; null: none.</summary>
+    /// <summary>The information needed to join the cluster that this process founded, or null if it has not founded one.</summary>
     public GatewayEntry? Gateway
     {
         get => _gateway;
         set => _gateway = value;
     }
 
-    /// <summary>The cluster of the process that runs the peer, as this one read last while it stood by; null: there is none.</summary>
+    /// <summary>The information needed to join the leader's cluster, as of the last heartbeat, or null if there is no cluster.</summary>
     public GatewayEntry? ActiveGateway
     {
         get => _activeGateway;
         set => _activeGateway = value;
     }
 
-    /// <summary>Whether this process is a member of that cluster.</summary>
+    /// <summary>Whether this process is a member of the leader's cluster.</summary>
     public bool IsMember
     {
         get => _isMember;
         set => _isMember = value;
     }
 
-    /// <summary>Whether this process stands by and would need longer than others to take over.</summary>
+    /// <summary>Whether this process is a follower that is still warming up and would fail over more slowly than other followers.</summary>
     public bool IsWarmingUp
     {
         get => _isWarmingUp;
         set => _isWarmingUp = value;
     }
 
-    /// <summary>The local API of this process, which those that stand by reach over <see cref="Address"/>; null: it does not run the peer.</summary>
+    /// <summary>
+    /// The endpoint of this process's local API, which followers reach through <see cref="Address"/>, or null if this process is not the leader.
+    /// </summary>
     public IPEndPoint? Api
     {
         get => _api;
         set => _api = value;
     }
 
-    /// <summary>A call more, or one less.</summary>
+    /// <summary>Adds a positive or negative change to <see cref="Calls"/>.</summary>
     internal void Count(int change) => Interlocked.Add(ref _calls, change);
 
-    /// <summary>One more of <see cref="Served"/>.</summary>
+    /// <summary>Increments <see cref="Served"/>.</summary>
     internal void CountServed() => Interlocked.Increment(ref _served);
 }
 
-/// <summary>What others need to join the cluster of the process that runs a peer.</summary>
-/// <param name="Address">Its Akka address.</param>
-/// <param name="Term">Its term, under which members write, too.</param>
-/// <param name="Build">A digest of its code; members have the same.</param>
-/// <param name="Settings">A digest of its settings for money; members have the same.</param>
+/// <summary>The information that a follower needs to join the leader's cluster.</summary>
+/// <param name="Address">The leader's Akka address.</param>
+/// <param name="Term">The leader's term, which members also use for their writes.</param>
+/// <param name="Build">A digest of the leader's build. Members must have the same digest.</param>
+/// <param name="Settings">A digest of the leader's payment settings. Members must have the same digest.</param>
 public sealed record GatewayEntry(string Address, long Term, string Build, string Settings);

@@ -3,7 +3,9 @@ using System.Net.Sockets;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Which addresses may be fetched from when strangers choose the URL: only globally routed unicast ones (RFC 6890).</summary>
+/// <summary>
+/// Protects against server-side request forgery (SSRF) by allowing untrusted URLs to connect only to globally routable unicast addresses (RFC 6890).
+/// </summary>
 public static class PublicAddresses
 {
     private static readonly IPNetwork[] Special =
@@ -41,7 +43,7 @@ public static class PublicAddresses
         }.Select(IPNetwork.Parse),
     ];
 
-    /// <summary>True when the address is in no special-purpose block.</summary>
+    /// <summary>Returns whether an address is outside all special-purpose address blocks.</summary>
     public static bool IsPublic(IPAddress address)
     {
         var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
@@ -49,20 +51,20 @@ public static class PublicAddresses
     }
 
     /// <summary>
-    /// A connect callback that resolves the host itself and connects to the very address that it checked, so that a name can't turn into another
-    /// address in between. Redirects pass here too.
+    /// Resolves the host and connects only to its public addresses, for use as a connect callback. Connecting to the validated addresses prevents DNS
+    /// rebinding. Redirects also go through this callback.
     /// </summary>
     public static ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
         ConnectAsync(context, IsPublic, cancellationToken);
 
     /// <summary>
-    /// As above, but the loopback interface is allowed too when the host is named so (<c>localhost</c>, <c>127.0.0.1</c>, <c>[::1]</c>): the caller
-    /// means it.
+    /// Connects only to public addresses, or to a loopback address if the caller named it explicitly (<c>localhost</c>, <c>127.0.0.1</c>, <c>[::1]</c>). For
+    /// use as a connect callback.
     /// </summary>
     public static ValueTask<Stream> ConnectOrLoopbackAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
         ConnectAsync(context, IsLoopback(context.DnsEndPoint.Host) ? IPAddress.IsLoopback : IsPublic, cancellationToken);
 
-    /// <summary>True for a host name that means this machine.</summary>
+    /// <summary>Returns whether a host is <c>localhost</c> or a loopback IP address.</summary>
     public static bool IsLoopback(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host.Trim('[', ']'), out var literal) && IPAddress.IsLoopback(literal));
@@ -95,5 +97,5 @@ public static class PublicAddresses
     }
 }
 
-/// <summary>The host has no public address.</summary>
+/// <summary>The exception thrown when a host does not resolve to a public address.</summary>
 internal sealed class AddressRefusedException(string host) : IOException($"'{host}' is not a public address");

@@ -1,7 +1,7 @@
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Changes or inspects received bytes before the reader gets them. Owns <paramref name="inner"/>.</summary>
-/// <param name="inner">What is read.</param>
+/// <summary>The base class of read-only streams that transform or inspect bytes before returning them to the reader. Owns <paramref name="inner"/>.</summary>
+/// <param name="inner">The stream to read from.</param>
 internal abstract class ReadOnlyStream(Stream inner) : Stream
 {
     public override bool CanRead => true;
@@ -29,7 +29,7 @@ internal abstract class ReadOnlyStream(Stream inner) : Stream
 
     public override void Flush()
     {
-        // Nothing is written.
+        // The stream is read-only, so there is nothing to flush.
     }
 
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();

@@ -3,12 +3,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Certificates that are known by their bytes, not by who signed them.</summary>
+/// <summary>Creates self-signed certificates, which are trusted by pinning their bytes and not by their issuer.</summary>
 public static class SelfSigned
 {
     private const int ValidYears = 100;
 
-    /// <summary>A new certificate with its key (ECDSA P-256), as PKCS #12 without a password.</summary>
+    /// <summary>Creates a certificate with a new ECDSA P-256 key and exports both as PKCS #12 without a password.</summary>
     public static byte[] Create(string name, DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -3,14 +3,14 @@ using System.Buffers.Text;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// Half a surrogate pair in JSON (<c>"\ud83d"</c>, as programs write that cut text between two UTF-16 units) is valid there and no text
-/// anywhere else: reading it fails.
+/// Repairs unpaired surrogates in JSON, such as <c>"\ud83d"</c>, which programs produce when they truncate a string between two UTF-16 code units. Such an
+/// escape is valid JSON but not valid Unicode, so reading the string fails.
 /// </summary>
 internal static class SurrogatePairs
 {
     private const int Escape = 6;
 
-    /// <summary>Writes U+FFFD in place of each half, as readers of other encodings do.</summary>
+    /// <summary>Replaces each escaped unpaired surrogate with U+FFFD in place, as decoders of other encodings do.</summary>
     public static void Mend(Span<byte> json)
     {
         for (var at = 0; at < json.Length; )

@@ -2,12 +2,13 @@ using Akka.Actor;
 
 namespace Hyperspace.Actors.Common;
 
-/// <summary>What actors share and is closed after the last of them.</summary>
+/// <summary>Extension methods that close shared resources after the last actor has stopped.</summary>
 internal static class Termination
 {
     /// <summary>
-    /// Runs <paramref name="close"/> when all actors have stopped, beside the others of its kind; the peer has stopped only when all have ended. Of Akka's
-    /// own callbacks for this only one is waited for (findings/akka-has-terminated-before-its-callbacks-ran.sh).
+    /// Runs <paramref name="close"/> after all actors have stopped, in parallel with the other registered actions. The peer's shutdown completes only when all
+    /// of them have finished. Akka's own termination callbacks are not used because Akka waits for only one of them
+    /// (findings/akka-has-terminated-before-its-callbacks-ran.sh).
     /// </summary>
     public static void CloseAtEnd(this ActorSystem system, Action close) =>
         CoordinatedShutdown

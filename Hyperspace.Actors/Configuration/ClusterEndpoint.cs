@@ -3,13 +3,13 @@ using System.Net.Sockets;
 
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>Where a process listens for other actor systems.</summary>
-/// <param name="Host">An address or name of this machine by which they reach it.</param>
-/// <param name="Port">A TCP port; 0: a free one.</param>
+/// <summary>The endpoint on which a process listens for other actor systems.</summary>
+/// <param name="Host">An IP address or host name of this machine that the other systems can reach.</param>
+/// <param name="Port">The TCP port, or 0 to pick a free port.</param>
 public sealed record ClusterEndpoint(string Host, int Port)
 {
-    /// <summary>A socket that has this address, and does not listen yet.</summary>
-    /// <exception cref="SocketException">It is no address of this machine, or in use.</exception>
+    /// <summary>Creates a socket that is bound to this endpoint but not yet listening.</summary>
+    /// <exception cref="SocketException">The address does not belong to this machine or is already in use.</exception>
     public Socket Bind()
     {
         var address = IPAddress.TryParse(Host, out var ip) ? ip : Dns.GetHostAddresses(Host)[0];

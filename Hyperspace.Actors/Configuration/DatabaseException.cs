@@ -1,4 +1,4 @@
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>The database can't be used; the message says why and what to do, and has no password.</summary>
+/// <summary>The exception thrown when the database cannot be used. The message gives the cause and the remedy and never contains the password.</summary>
 public sealed class DatabaseException(string message, Exception? inner = null) : Exception(message, inner);

@@ -2,29 +2,37 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>The database that has a peer's journals instead of files of its data directory.</summary>
-/// <param name="Url">Where it is.</param>
-/// <param name="Cluster">What the processes call themselves that take this peer over from each other; null: there is one process.</param>
+/// <summary>Options for storing a peer's journals in a PostgreSQL database instead of in files in the data directory.</summary>
+/// <param name="Url">The URL of the database.</param>
+/// <param name="Cluster">The name of the cluster of processes that fail over for this peer, or null if the peer has a single process.</param>
 public sealed record DatabaseOptions(DatabaseUrl Url, string? Cluster = null)
 {
-    /// <summary>The file of a data directory that says where its journals are instead.</summary>
+    /// <summary>The name of the file in the data directory that records which database holds the journals.</summary>
     public const string MarkFile = "database";
 
-    /// <summary>Which of the processes that have run this peer is this one, counted from 1: the database takes nothing from an earlier one.</summary>
+    /// <summary>
+    /// The leader's term, which starts at 1 and increases each time a process becomes the leader. The term is the fencing token: the database rejects writes
+    /// from earlier terms.
+    /// </summary>
     public long Term { get; init; }
 
-    /// <summary>The latest time, in unix milliseconds, that processes of earlier terms may have signed.</summary>
+    /// <summary>The latest timestamp, in Unix milliseconds, that leaders of earlier terms may have signed.</summary>
     public ulong SignedUntilMs { get; init; }
 
-    /// <summary>What this build reads of journals: it does not run a peer of which another build may have written more. Empty: that is not looked at.</summary>
+    /// <summary>
+    /// The journal formats that this build can read. The process refuses to become the leader if another build may have written other formats. An empty list
+    /// disables the check.
+    /// </summary>
     public IReadOnlyList<string> Formats { get; init; } = [];
 
     /// <summary>Imports the SQLite stores of the data directory when its journals move into the database, or null to import only the journals.</summary>
     public Action<DatabaseOptions, CancellationToken>? ImportStores { get; init; }
 
-    /// <summary>Where this process takes connections of those that stand by when it runs the peer; null: they only wait.</summary>
+    /// <summary>
+    /// The endpoint on which this process accepts connections from followers while it is the leader, or null if followers only wait for a failover.
+    /// </summary>
     public ClusterEndpoint? Listen { get; init; }
 
-    /// <summary>What this process shows to the others.</summary>
+    /// <summary>The status that this process publishes in its heartbeats.</summary>
     public ProcessStatus Status { get; init; } = new();
 }

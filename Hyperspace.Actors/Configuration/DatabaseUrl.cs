@@ -5,12 +5,12 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Configuration;
 
 /// <summary>
-/// The address of a PostgreSQL database, as <c>postgres://user:password@host:5432/name?sslmode=require</c>. Neither its text nor an error ever has the
-/// password. What it does not say, PostgreSQL's own variables and files do (<c>PGPASSWORD</c>, <c>~/.pgpass</c>).
+/// The URL of a PostgreSQL database, in the form <c>postgres://user:password@host:5432/name?sslmode=require</c>. The password never appears in the string
+/// representation or in error messages. Omitted values come from PostgreSQL's own environment variables and files (<c>PGPASSWORD</c>, <c>~/.pgpass</c>).
 /// </summary>
 public sealed class DatabaseUrl
 {
-    private const string Form = "give postgres://USER:PASSWORD@HOST/DATABASE, with the special characters of the password as %40 for @, %23 for #, %2F for /";
+    private const string Form = "Use postgres://USER:PASSWORD@HOST/DATABASE and percent-encode special characters in the password: %40 for @, %23 for #, %2F for /";
     private const int DefaultPort = 5432;
     private const string Mode = "sslmode";
     private const string RootCertificate = "sslrootcert";
@@ -21,43 +21,45 @@ public sealed class DatabaseUrl
         (Host, Port, Name, User, Password) = (host, port, name, user, password);
     }
 
-    /// <summary>The server's name or address.</summary>
+    /// <summary>The host name or IP address of the server.</summary>
     public string Host { get; }
 
-    /// <summary>Its TCP port.</summary>
+    /// <summary>The TCP port of the server.</summary>
     public int Port { get; }
 
-    /// <summary>The database.</summary>
+    /// <summary>The name of the database.</summary>
     public string Name { get; }
 
-    /// <summary>Who connects; null: the user of this process.</summary>
+    /// <summary>The database user, or null to use the operating system user of this process.</summary>
     public string? User { get; }
 
-    /// <summary>How the connection is encrypted, in libpq's words; null: where the server can.</summary>
+    /// <summary>The libpq <c>sslmode</c> value, or null to use TLS if the server supports it.</summary>
     public string? SslMode { get; private init; }
 
-    /// <summary>The file of the authority that signed the server's certificate; null: the system's.</summary>
+    /// <summary>The path to the certificate of the authority that signed the server's certificate, or null to use the system's trust store.</summary>
     public string? SslRootCertificate { get; private init; }
 
     internal string? Password { get; }
 
-    /// <summary>Reads an address.</summary>
-    /// <param name="text">What was given.</param>
-    /// <param name="url">The address.</param>
-    /// <param name="error">What is wrong, and how it is written; it never repeats the text.</param>
+    /// <summary>Parses a database URL.</summary>
+    /// <param name="text">The string to parse.</param>
+    /// <param name="url">The parsed URL, or null if parsing failed.</param>
+    /// <param name="error">
+    /// A message that describes the problem and the expected format. The message never repeats the URL, which may contain a password.
+    /// </param>
     public static bool TryParse(string text, [NotNullWhen(true)] out DatabaseUrl? url, [NotNullWhen(false)] out string? error)
     {
-        (url, error) = (null, $"this is no PostgreSQL address; {Form}.");
+        (url, error) = (null, $"Invalid PostgreSQL URL. {Form}.");
         if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("postgres" or "postgresql") || uri.Host.Length == 0)
         {
             return false;
         }
 
-        // A password with one of these in it looks like the path or the fragment.
+        // An unescaped '/' or '#' in the password is parsed as the start of the path or the fragment.
         var name = Uri.UnescapeDataString(uri.AbsolutePath.TrimStart('/'));
         if (name.Length == 0 || name.AsSpan().ContainsAny('/', '@') || uri.Fragment.Length > 0)
         {
-            error = $"it names no database; {Form}.";
+            error = $"The PostgreSQL URL has no valid database name. {Form}.";
             return false;
         }
 
@@ -68,7 +70,7 @@ public sealed class DatabaseUrl
             parameters[pair[0]] = Uri.UnescapeDataString(pair.ElementAtOrDefault(1) ?? "");
         }
 
-        error = KnownNames.Refuse(parameters.Keys, [Mode, RootCertificate], "parameter of a database's address")
+        error = KnownNames.Refuse(parameters.Keys, [Mode, RootCertificate], "database URL parameter")
             ?? (parameters.TryGetValue(Mode, out var mode) ? KnownNames.Refuse([mode], Modes, Mode) : null);
         if (error is not null)
         {
@@ -84,7 +86,7 @@ public sealed class DatabaseUrl
         return true;
     }
 
-    /// <summary>The address without its password.</summary>
+    /// <summary>Returns the URL without the password.</summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"postgres://{(User is null ? "" : User + "@")}{(Host.Contains(':') ? $"[{Host}]" : Host)}:{Port}/{Name}");
 

@@ -1,39 +1,39 @@
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>The wire that a model's endpoint speaks.</summary>
+/// <summary>The HTTP API that a model endpoint implements.</summary>
 public enum ModelWire
 {
-    /// <summary>OpenAI's: chat completions and embeddings under a base address such as <c>http://127.0.0.1:8000/v1</c>.</summary>
+    /// <summary>The OpenAI API for chat completions and embeddings, at a base URL such as <c>http://127.0.0.1:8000/v1</c>.</summary>
     OpenAI,
 
-    /// <summary>Ollama's own, at a base address such as <c>http://127.0.0.1:11434</c>.</summary>
+    /// <summary>The native Ollama API, at a base URL such as <c>http://127.0.0.1:11434</c>.</summary>
     Ollama,
 }
 
-/// <summary>A model that embeds texts: a <see cref="ModelEndpoint"/> or an <see cref="OnnxModel"/>.</summary>
+/// <summary>A text embedding model: a <see cref="ModelEndpoint"/> or an <see cref="OnnxModel"/>.</summary>
 public interface IEmbeddingModel
 {
-    /// <summary>The name under which its vectors are stored; those of another name are not used.</summary>
+    /// <summary>Returns the name under which this model's vectors are stored. Vectors stored under a different name are ignored.</summary>
     string NameOfVectors();
 }
 
-/// <summary>A model in a folder of this machine, which ONNX Runtime runs.</summary>
-/// <param name="Folder">Its absolute path; <see cref="ModelFile"/> and <see cref="VocabularyFile"/> lie in it.</param>
+/// <summary>A model in a local folder that runs on ONNX Runtime.</summary>
+/// <param name="Folder">The absolute path of the folder that contains <see cref="ModelFile"/> and <see cref="VocabularyFile"/>.</param>
 public sealed record OnnxModel(string Folder) : IEmbeddingModel
 {
-    /// <summary>The file of the network.</summary>
+    /// <summary>The name of the file that contains the neural network.</summary>
     public const string ModelFile = "model.onnx";
 
-    /// <summary>The file of BERT's word pieces, one in a line.</summary>
+    /// <summary>The name of the file that contains the BERT WordPiece vocabulary, one token per line.</summary>
     public const string VocabularyFile = "vocab.txt";
 
-    /// <summary>The path of one of its files.</summary>
+    /// <summary>Returns the path of a file in the model's folder.</summary>
     public string PathOf(string file) => Path.Combine(Folder, file);
 
     /// <inheritdoc/>
     public string NameOfVectors()
     {
-        // Another model may be put into the same folder. Hashing hundreds of megabytes at each start would take too long.
+        // The model in the folder may be replaced. Identify it by file size and time, because hashing hundreds of megabytes at every start would be too slow.
         return $"onnx {Folder} {Stamp(ModelFile)} {Stamp(VocabularyFile)}";
 
         string Stamp(string file) =>
@@ -41,11 +41,11 @@ public sealed record OnnxModel(string Folder) : IEmbeddingModel
     }
 }
 
-/// <summary>A model behind an endpoint.</summary>
-/// <param name="Wire">What it speaks.</param>
-/// <param name="Url">Its base address.</param>
-/// <param name="Model">The model's name there.</param>
-/// <param name="ApiKey">Sent as a bearer token; null: none. Never logged.</param>
+/// <summary>A model that is served by an HTTP endpoint.</summary>
+/// <param name="Wire">The API that the endpoint implements.</param>
+/// <param name="Url">The base URL of the endpoint.</param>
+/// <param name="Model">The name of the model at the endpoint.</param>
+/// <param name="ApiKey">The API key to send as a bearer token, or null to send none. The key is never logged.</param>
 public sealed record ModelEndpoint(ModelWire Wire, Uri Url, string Model, string? ApiKey) : IEmbeddingModel
 {
     /// <inheritdoc/>
@@ -55,52 +55,54 @@ public sealed record ModelEndpoint(ModelWire Wire, Uri Url, string Model, string
     public override string ToString() => $"{Model} at {Url.GetLeftPart(UriPartial.Authority)} ({Wire})";
 }
 
-/// <summary>How much experience a peer keeps on disk. A peer's own runs are bounded apart: no stranger's run displaces them.</summary>
+/// <summary>Limits on the runs that a peer stores on disk. Local runs have separate limits, so runs from other peers never evict them.</summary>
 public sealed record ExperienceLimits
 {
-    /// <summary>Most runs of other peers, over all task types; the task types with most runs are cut first.</summary>
+    /// <summary>The maximum number of runs from other peers across all task types. Eviction starts with the task types that have the most runs.</summary>
     public int Records { get; init; } = 1_000_000;
 
-    /// <summary>Most runs of a task type: of other peers together, and as many of one's own.</summary>
+    /// <summary>The maximum number of runs per task type. The limit applies separately to local runs and to the runs of all other peers combined.</summary>
     public int RecordsPerTaskType { get; init; } = 65_536;
 
-    /// <summary>Most runs of one author in a task type.</summary>
+    /// <summary>The maximum number of runs per author and task type.</summary>
     public int RecordsPerAuthor { get; init; } = 16_384;
 
-    /// <summary>Most bytes of envelopes of a task type: of other peers together, and as many of one's own.</summary>
+    /// <summary>
+    /// The maximum total size of envelopes per task type, in bytes. The limit applies separately to local runs and to the runs of all other peers combined.
+    /// </summary>
     public long BytesPerTaskType { get; init; } = 256L << 20;
 
-    /// <summary>Most bytes of other peers' large bodies, over all task types.</summary>
+    /// <summary>The maximum total size of other peers' large bodies across all task types, in bytes.</summary>
     public long BodyBytes { get; init; } = 1L << 30;
 }
 
-/// <summary>How a peer learns; everything works without a model.</summary>
+/// <summary>Options for learning from runs. All models are optional.</summary>
 public sealed record LearningOptions
 {
-    /// <summary>The model that reflects on runs; null: they are only contrasted and counted.</summary>
+    /// <summary>The model that reflects on runs, or null to only contrast and count them.</summary>
     public ModelEndpoint? Reflector { get; init; }
 
-    /// <summary>The model that plans tasks when it is asked to; null: callers plan.</summary>
+    /// <summary>The model that plans tasks on request, or null if callers must supply the plan.</summary>
     public ModelEndpoint? Planner { get; init; }
 
-    /// <summary>The model that embeds queries, capabilities and notes; null: words and character n-grams do.</summary>
+    /// <summary>The model that embeds queries, capabilities and notes, or null to match only by words and character n-grams.</summary>
     public IEmbeddingModel? Embedder { get; init; }
 
-    /// <summary>Records of one author that are accepted by gossip per minute and task type; anti-entropy fetches the rest later.</summary>
+    /// <summary>The maximum number of gossiped records accepted per author, task type and minute. Anti-entropy fetches the rest later.</summary>
     public int RecordsPerAuthorAndMinute { get; init; } = 120;
 
-    /// <summary>How often a followed task type is compared with a random neighbour, on average.</summary>
+    /// <summary>The average interval at which each followed task type is synchronized with a random neighbor.</summary>
     public TimeSpan SyncInterval { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Bytes of memory that the working sets of all task types of a process take together, roughly; the one that was used last stays even when it is
-    /// larger. The least recently used one is passivated, and active again with its next message.
+    /// The approximate memory budget, in bytes, for the working sets of all task types in a process. When it is exceeded, the least recently used task type is
+    /// passivated until its next message. The most recently used task type stays active even if it alone exceeds the budget.
     /// </summary>
     public long MemoryBudgetBytes { get; init; } = 128L << 20;
 
-    /// <summary>How much experience is kept.</summary>
+    /// <summary>The limits on stored runs.</summary>
     public ExperienceLimits Experience { get; init; } = new();
 
-    /// <summary>Independent peers that must agree with an unknown peer before its outcomes count.</summary>
+    /// <summary>The number of independent peers that must agree with an unknown peer before that peer's outcomes count.</summary>
     public int Confirmations { get; init; } = 2;
 }

@@ -1,13 +1,13 @@
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>The tools that a peer has for its own agents without anybody registering them.</summary>
+/// <summary>Options for the built-in tools, which are available to a peer's own agents without registration.</summary>
 public sealed record LocalToolOptions
 {
-    /// <summary>Folders whose files they may read, by full paths; without any they read none.</summary>
+    /// <summary>The absolute paths of the folders that the tools may read. If the list is empty, the tools cannot read any files.</summary>
     public IReadOnlyList<string> Folders { get; init; } = [];
 
     /// <summary>
-    /// Where <c>web-research</c> searches: the <c>api.php</c> of a MediaWiki, or a search page that answers as SearXNG does. Null: Wikipedia.
+    /// The search endpoint for <c>web-research</c>: the <c>api.php</c> of a MediaWiki or a SearXNG-compatible search page. If null, Wikipedia is used.
     /// </summary>
     public Uri? Search { get; init; }
 }

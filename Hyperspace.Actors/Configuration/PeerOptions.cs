@@ -3,115 +3,117 @@ using Hyperspace.Libp2p.Relay;
 
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>Which parts of the protocol a peer serves.</summary>
+/// <summary>The parts of the protocol that a peer serves.</summary>
 public enum PeerProfile
 {
-    /// <summary>Everything.</summary>
+    /// <summary>Serves the whole protocol.</summary>
     Full,
 
-    /// <summary>A client: DHT in client mode, serves no tools of its own.</summary>
+    /// <summary>Acts only as a client: uses the DHT in client mode and serves no tools.</summary>
     Light,
 
-    /// <summary>As Light, and besides it carries connections to peers that others cannot dial, and serves the DHT.</summary>
+    /// <summary>Like <see cref="Light"/>, but also serves the DHT and relays connections to peers that cannot be dialed directly.</summary>
     Relay,
 }
 
-/// <summary>How a peer is set up; read once at start.</summary>
+/// <summary>The configuration of a peer, which is read once at startup.</summary>
 public sealed record PeerOptions
 {
-    /// <summary>Port on which other peers find a peer that was started without saying otherwise.</summary>
+    /// <summary>The default port on which a peer listens for other peers.</summary>
     public const int DefaultPort = 7421;
 
-    /// <summary>Port of its local API.</summary>
+    /// <summary>The default port of the local API.</summary>
     public const int DefaultApiPort = 7420;
 
-    /// <summary>Where keys, journals and the API token live.</summary>
+    /// <summary>The directory that contains the keys, the journals and the API token.</summary>
     public required string DataDirectory { get; init; }
 
-    /// <summary>Where other actor systems of the peer's owner reach it over Akka.Remote; null: nowhere.</summary>
+    /// <summary>The endpoint on which the owner's other actor systems reach this peer over Akka.Remote, or null to disable remote access.</summary>
     public ClusterEndpoint? Remote { get; init; }
 
-    /// <summary>The database that has the journals; null: files of the data directory.</summary>
+    /// <summary>The database that stores the journals, or null to store them in files in the data directory.</summary>
     public DatabaseOptions? Database { get; init; }
 
     /// <summary>
-    /// Where this process listens for others of the same peer, which must hold the same <c>cluster.pfx</c> in their data
-    /// directory (mutual TLS). Null: it is the only one and opens no port for Akka.
+    /// The endpoint on which this process listens for other processes of the same peer. They authenticate with mutual TLS and need the same <c>cluster.pfx</c>
+    /// in their data directory. If null, the process runs alone and opens no Akka cluster port.
     /// </summary>
     public ClusterEndpoint? Cluster { get; init; }
 
-    /// <summary>With <see cref="Cluster"/>: the Akka address of the process that runs the peer. Null: this one does.</summary>
+    /// <summary>The Akka address of the leader process, or null if this process is the leader. Used only with <see cref="Cluster"/>.</summary>
     public string? Gateway { get; init; }
 
-    /// <summary>Multiaddrs to listen on.</summary>
+    /// <summary>The multiaddrs to listen on.</summary>
     public IReadOnlyList<Multiaddr> Listen { get; init; } = [Multiaddr.Parse("/ip4/127.0.0.1/tcp/0")];
 
-    /// <summary>Multiaddrs (with <c>/p2p/…</c>) of peers to join through.</summary>
+    /// <summary>The multiaddrs (including <c>/p2p/…</c>) of the bootstrap peers.</summary>
     public IReadOnlyList<Multiaddr> Bootstrap { get; init; } = [];
 
-    /// <summary>Which parts of the protocol this peer serves.</summary>
+    /// <summary>The parts of the protocol that this peer serves.</summary>
     public PeerProfile Profile { get; init; } = PeerProfile.Full;
 
     /// <summary>
-    /// Multiaddrs (with <c>/p2p/…</c>) of relays to hold a reservation at, through which others reach this peer; not while AutoNAT finds
-    /// that they can dial it.
+    /// The multiaddrs (including <c>/p2p/…</c>) of relays through which other peers can reach this peer. No reservations are held while AutoNAT reports that
+    /// this peer is directly reachable.
     /// </summary>
     public IReadOnlyList<Multiaddr> Relays { get; init; } = [];
 
-    /// <summary>What the relay of <see cref="PeerProfile.Relay"/> gives away.</summary>
+    /// <summary>The resource limits of the relay service in the <see cref="PeerProfile.Relay"/> profile.</summary>
     public RelayServiceOptions RelayService { get; init; } = new();
 
-    /// <summary>Finds the peers of the same local network by multicast DNS, and announces this one to them.</summary>
+    /// <summary>Whether to use multicast DNS to discover peers on the local network and announce this peer to them.</summary>
     public bool Mdns { get; init; }
 
     /// <summary>The DHT's protocol id.</summary>
     public string KadProtocol { get; init; } = "/hyperspace/kad/1.0.0";
 
-    /// <summary>Identify's agentVersion.</summary>
+    /// <summary>The <c>agentVersion</c> reported by the Identify protocol.</summary>
     public string AgentVersion { get; init; } = "hyperspace/0.1.0";
 
-    /// <summary>Largest deposit that this peer accepts from a payer on trust, in micro-USDC.</summary>
+    /// <summary>The largest deposit that this peer accepts from a payer on credit, without an escrow, in micro-USDC.</summary>
     public ulong MaxCreditMicro { get; init; } = 10_000_000;
 
-    /// <summary>Gives the price of a call back when its tool failed, within limits for each payer.</summary>
+    /// <summary>Whether to refund the price of a call when the tool fails, subject to per-payer limits.</summary>
     public bool RefundsFailedCalls { get; init; } = true;
 
-    /// <summary>Deposit that this peer states when it opens a channel, in micro-USDC; at most the payee's credit limit is used.</summary>
+    /// <summary>The deposit that this peer declares when it opens a channel, in micro-USDC. The deposit is capped at the payee's credit limit.</summary>
     public ulong ChannelDepositMicro { get; init; } = 5_000_000;
 
     /// <summary>
-    /// Length of a round of settlements, in whole seconds; rounds begin at its multiples since 1970 in UTC, so peers can compare when
-    /// theirs are equal.
+    /// The length of a settlement round, in whole seconds. Rounds start at multiples of this period since the Unix epoch, so peers with the same period can
+    /// compare their rounds.
     /// </summary>
     public TimeSpan SettlementPeriod { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Vouchers that may be in flight at once on one channel that this peer pays over. A payee that cheats keeps the prices of
-    /// those at most; one alone makes the calls of a channel wait for each other.
+    /// The maximum number of in-flight vouchers on each channel that this peer pays over. A dishonest payee can keep at most the prices of that many calls. A
+    /// value of 1 serializes the calls on a channel.
     /// </summary>
     public int VoucherWindow { get; init; } = 64;
 
-    /// <summary>Chain id of the EIP-712 domain of this peer's channels.</summary>
+    /// <summary>The chain id in the EIP-712 domain of this peer's channels.</summary>
     public ulong ChainId { get; init; } = 808080;
 
-    /// <summary>Chains to settle on, the preferred one first. Empty: balances live in the local ledger only.</summary>
+    /// <summary>The chains to settle on, in order of preference. If the list is empty, balances exist only in the local ledger.</summary>
     public IReadOnlyList<ChainOptions> Chains { get; init; } = [];
 
-    /// <summary>The Stripe account that pays servers which take cards; null: they are not paid.</summary>
+    /// <summary>The Stripe account used to pay servers that accept cards, or null to disable card payments.</summary>
     public StripeOptions? Stripe { get; init; }
 
-    /// <summary>A channel on chain that pays this peer is settled there once this much was accepted since the last time, in micro-units.</summary>
+    /// <summary>The amount, in micro-units, that this peer accepts on an on-chain channel before it settles the channel on chain again.</summary>
     public ulong SettleChannelAtMicro { get; init; } = 1_000_000;
 
-    /// <summary>How priced tools are sold over HTTP (402); null: they are not.</summary>
+    /// <summary>The options for selling priced tools over HTTP 402, or null to disable HTTP sales.</summary>
     public PayOptions? Pay { get; init; }
 
-    /// <summary>Tools for this peer's own agents, which nobody else sees until they are registered; null: none.</summary>
+    /// <summary>
+    /// The options for the built-in tools, or null to disable them. The tools are visible only to this peer's own agents until they are registered.
+    /// </summary>
     public LocalToolOptions? LocalTools { get; init; }
 
-    /// <summary>How this peer takes part in the distributed memory.</summary>
+    /// <summary>The options for the distributed memory.</summary>
     public MemoryOptions Memory { get; init; } = new();
 
-    /// <summary>How this peer learns from its own runs and from others'.</summary>
+    /// <summary>The options for learning from local runs and from other peers' runs.</summary>
     public LearningOptions Learning { get; init; } = new();
 }

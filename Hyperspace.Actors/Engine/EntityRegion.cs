@@ -4,23 +4,23 @@ using Akka.Cluster.Sharding;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// The entities of one kind in a process that is the only one of its peer: what a shard region is in a cluster. An entity starts with the first message for its
-/// id. One that asks for <see cref="Passivate"/> is told its stop message; what comes for it meanwhile waits for the next one of that id.
+/// The single-process equivalent of a shard region. An entity starts when the first message for its id arrives. An entity that requests <see cref="Passivate"/>
+/// is sent its stop message, and messages that arrive while it stops are buffered for its next incarnation.
 /// </summary>
 internal sealed class EntityRegion(Func<string, Props> propsOf, Func<object, string?> idOf) : UntypedActor
 {
-    /// <summary>Begins the names of regions.</summary>
+    /// <summary>The prefix of every region's actor name.</summary>
     public const string Prefix = "entities-";
 
-    // As Akka's shard regions buffer.
+    // The same buffer size as Akka's shard regions.
     private const int MaxWaiting = 100_000;
 
-    // By name: an entity that has stopped is no child any more before this is told.
+    // Keyed by name, because a stopped entity is removed from the children before the Terminated message arrives.
     private readonly Dictionary<string, Queue<(object Message, IActorRef Sender)>> _stopping = new(StringComparer.Ordinal);
     private IActorRef? _stoppingAll;
     private int _waiting;
 
-    /// <summary>Tells all entities to stop as when a shard is handed over, and is answered with <see cref="Akka.Done"/> when they have.</summary>
+    /// <summary>Stops all entities, as in a shard handoff. The region replies with <see cref="Akka.Done"/> when they have stopped.</summary>
     public sealed record StopAll;
 
     protected override void OnReceive(object message)
@@ -63,7 +63,7 @@ internal sealed class EntityRegion(Func<string, Props> propsOf, Func<object, str
         }
     }
 
-    /// <summary>Gives a message to its entity, which is started for it, or for null alone.</summary>
+    /// <summary>Delivers a message to its entity, starting the entity if necessary. A null message only starts the entity.</summary>
     private void Deliver(string id, object? message, IActorRef sender)
     {
         var name = Uri.EscapeDataString(id);

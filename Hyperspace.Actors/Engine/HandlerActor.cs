@@ -3,8 +3,9 @@ using Akka.Actor;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// An actor whose constructor says by <see cref="Receive{T}"/> what it does with which messages; the first handler that takes a message gets it. Akka's
-/// <see cref="ReceiveActor"/> does the same with code that it compiles when the first actor of a kind starts, which made a tenth of a peer's start.
+/// An actor that registers its message handlers in the constructor with <see cref="Receive{T}"/>. The first matching handler processes a message. This class
+/// replaces Akka's <see cref="ReceiveActor"/>, which compiles its handlers when the first actor of each type starts; that took a tenth of a peer's startup
+/// time.
 /// </summary>
 public abstract class HandlerActor : UntypedActor
 {
@@ -19,13 +20,13 @@ public abstract class HandlerActor : UntypedActor
         }
     }
 
-    /// <summary>Has <paramref name="handler"/> take messages of a type.</summary>
+    /// <summary>Registers <paramref name="handler"/> for messages of a type.</summary>
     protected void Receive<T>(Action<T> handler) => _handlers.Add(handler);
 
-    /// <summary>Has <paramref name="handler"/> take all messages that no handler before it takes.</summary>
+    /// <summary>Registers <paramref name="handler"/> for all messages that no earlier handler matches.</summary>
     protected void ReceiveAny(Action<object> handler) => _handlers.Add(handler);
 
-    /// <summary>Replaces all handlers by those that <paramref name="configure"/> adds.</summary>
+    /// <summary>Replaces all handlers with those that <paramref name="configure"/> registers.</summary>
     protected void Become(Action configure)
     {
         ArgumentNullException.ThrowIfNull(configure);
@@ -34,12 +35,12 @@ public abstract class HandlerActor : UntypedActor
     }
 }
 
-/// <summary>Handlers of messages by type, asked in the order in which they were added.</summary>
+/// <summary>A list of message handlers that are matched by type in the order they were added.</summary>
 internal sealed class MessageHandlers
 {
     private readonly List<Func<object, bool>> _handlers = [];
 
-    /// <summary>Adds one.</summary>
+    /// <summary>Adds a handler for messages of a type.</summary>
     public void Add<T>(Action<T> handler) =>
         _handlers.Add(message =>
         {
@@ -52,7 +53,7 @@ internal sealed class MessageHandlers
             return true;
         });
 
-    /// <summary>Whether one took the message.</summary>
+    /// <summary>Passes a message to the first matching handler. Returns false if no handler matches.</summary>
     public bool Handle(object message)
     {
         foreach (var handler in _handlers)
@@ -67,10 +68,10 @@ internal sealed class MessageHandlers
     }
 }
 
-/// <summary>Props of actors.</summary>
+/// <summary>Creates actor props from factory delegates.</summary>
 public static class ActorProps
 {
-    /// <summary>Has <paramref name="make"/> make the actor, and make it anew when it is restarted.</summary>
+    /// <summary>Creates props that call <paramref name="make"/> to create the actor, and again on each restart.</summary>
     public static Props Of<TActor>(Func<TActor> make)
         where TActor : ActorBase => Props.CreateBy(new Producer<TActor>(make));
 

@@ -7,21 +7,21 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// The base of this peer's persistent actors. Callers that wait for a failed write are answered with <see cref="Unwritten"/>. A snapshot replaces
-/// earlier ones, and the events that it includes unless they are kept.
+/// The base class of this peer's persistent actors. If a write fails, the waiting caller receives <see cref="Unwritten"/>. Saving a snapshot deletes earlier
+/// snapshots and, unless <see cref="KeepsEvents"/> is true, the events that the snapshot covers.
 /// </summary>
 internal abstract class JournaledActor : PersistentActor
 {
     private readonly MessageHandlers _commands = new();
     private readonly MessageHandlers _recovery = new();
 
-    // The caller that waits for PersistFor, and how many events are not written yet.
+    // The caller that is waiting for PersistFor, and the number of events not yet written.
     private IActorRef? _replyTo;
     private int _left;
 
-    /// <summary>Makes an actor of a journal.</summary>
-    /// <param name="persistenceId">Whose events they are; written into the journal, so never changed.</param>
-    /// <param name="journal">One of <see cref="Journals"/>; its snapshots lie beside it.</param>
+    /// <summary>Initializes a persistent actor that uses the given journal.</summary>
+    /// <param name="persistenceId">The actor's persistence id. It is stored in the journal and must never change.</param>
+    /// <param name="journal">The journal's plugin id from <see cref="Journals"/>. Snapshots go to the matching snapshot store.</param>
     protected JournaledActor(string persistenceId, string journal)
     {
         PersistenceId = persistenceId;
@@ -31,41 +31,44 @@ internal abstract class JournaledActor : PersistentActor
         Command<CheckPart>(_ => Sender.Tell(new PartChecked(Problem)));
         Command<SaveSnapshotSuccess>(OnSnapshotSaved);
         Command<SaveSnapshotFailure>(failed =>
-            Log.Warning(failed.Cause, "The snapshot of {0} was not saved; its events are, and recovery takes longer.", PersistenceId)
+            Log.Warning(failed.Cause, "Failed to save a snapshot of {0}. Its events are persisted, but recovery will take longer.", PersistenceId)
         );
         Command<DeleteMessagesSuccess>(_ => { });
-        Command<DeleteMessagesFailure>(failed => Log.Warning(failed.Cause, "Old events of {0} were not deleted.", PersistenceId));
+        Command<DeleteMessagesFailure>(failed => Log.Warning(failed.Cause, "Failed to delete old events of {0}.", PersistenceId));
         Command<DeleteSnapshotsSuccess>(_ => { });
-        Command<DeleteSnapshotsFailure>(failed => Log.Warning(failed.Cause, "Old snapshots of {0} were not deleted.", PersistenceId));
+        Command<DeleteSnapshotsFailure>(failed => Log.Warning(failed.Cause, "Failed to delete old snapshots of {0}.", PersistenceId));
     }
 
     public sealed override string PersistenceId { get; }
 
     public override Recovery Recovery { get; }
 
-    /// <summary>False deletes the events that a snapshot includes: only where nothing but recovery reads them.</summary>
+    /// <summary>Whether events are retained after a snapshot covers them. Return false only if the events are used for nothing but recovery.</summary>
     protected virtual bool KeepsEvents => true;
 
-    /// <summary>The answer to a caller whose write failed, as a rule a <see cref="Refusal"/>.</summary>
+    /// <summary>The reply sent to a caller whose write failed, usually a <see cref="Refusal"/>.</summary>
     protected abstract object Unwritten { get; }
 
-    /// <summary>What does not work, for <see cref="PartChecked"/>; null: all does.</summary>
+    /// <summary>The problem to report in <see cref="PartChecked"/>, or null if the actor is healthy.</summary>
     protected virtual string? Problem => null;
 
-    /// <summary>Has <paramref name="handler"/> take messages of a type.</summary>
+    /// <summary>Registers <paramref name="handler"/> for commands of a type.</summary>
     protected void Command<T>(Action<T> handler) => _commands.Add(handler);
 
-    /// <summary>Has <paramref name="handler"/> take events and snapshots of a type when the journal is read.</summary>
+    /// <summary>Registers <paramref name="handler"/> for events or snapshots of a type during recovery.</summary>
     protected void Recover<T>(Action<T> handler) => _recovery.Add(handler);
 
     protected sealed override bool ReceiveCommand(object message) => _commands.Handle(message);
 
     protected sealed override bool ReceiveRecover(object message) => _recovery.Handle(message);
 
-    /// <summary>Persists, and answers <paramref name="replyTo"/> instead of the sender when that fails.</summary>
+    /// <summary>Persists an event. If the write fails, the failure reply goes to <paramref name="replyTo"/> instead of the sender.</summary>
     protected void PersistFor<TEvent>(IActorRef replyTo, TEvent happened, Action<TEvent> then) => PersistAllFor(replyTo, [happened], then, () => { });
 
-    /// <summary>As above, all of the events or none; then, once, <paramref name="last"/>.</summary>
+    /// <summary>
+    /// Persists events atomically and then calls <paramref name="last"/> once. If the write fails, the failure reply goes to <paramref name="replyTo"/> instead
+    /// of the sender.
+    /// </summary>
     protected void PersistAllFor<TEvent>(IActorRef replyTo, IReadOnlyCollection<TEvent> events, Action<TEvent> each, Action last)
     {
         var left = events.Count;
@@ -81,7 +84,7 @@ internal abstract class JournaledActor : PersistentActor
         });
     }
 
-    /// <summary>Saves a snapshot when as many events have been written since the last one. Call it when an event is applied.</summary>
+    /// <summary>Saves a snapshot every <paramref name="events"/> events. Call this method after applying each event.</summary>
     protected void SaveSnapshotEvery(long events, Func<object> snapshot)
     {
         if (LastSequenceNr % events == 0)
@@ -90,26 +93,26 @@ internal abstract class JournaledActor : PersistentActor
         }
     }
 
-    /// <summary>Answers the caller that waits for the failed write.</summary>
+    /// <summary>Sends <see cref="Unwritten"/> to the caller that is waiting for the failed write.</summary>
     protected virtual void Refuse()
     {
         (_replyTo ?? Sender).Tell(Unwritten);
         if (_replyTo is not null)
         {
-            // All events of one write are refused, one by one.
+            // Akka rejects each event of an atomic write separately. Reply only once.
             _replyTo = ActorRefs.Nobody;
             Ended();
         }
     }
 
-    /// <summary>The journal rejected an event and still works, so the actor goes on.</summary>
+    /// <summary>Handles an event that the journal rejected. The journal still works, so the actor keeps running.</summary>
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
         Refuse();
     }
 
-    /// <summary>The journal failed; the actor is stopped after this.</summary>
+    /// <summary>Handles a journal write failure. Akka stops the actor afterward.</summary>
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistFailure(cause, @event, sequenceNr);
@@ -117,7 +120,7 @@ internal abstract class JournaledActor : PersistentActor
         PublishStopped();
     }
 
-    /// <summary>The journal could not be read; the actor is stopped after this.</summary>
+    /// <summary>Handles a failure to read the journal. Akka stops the actor afterward.</summary>
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
         base.OnRecoveryFailure(reason, message);

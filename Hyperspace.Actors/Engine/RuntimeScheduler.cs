@@ -6,12 +6,14 @@ using Akka.Event;
 
 namespace Hyperspace.Actors.Engine;
 
-/// <summary>Akka's scheduler on the runtime's timers: nothing wakes the process until something is due. Akka's own looks many times a second.</summary>
+/// <summary>
+/// An Akka scheduler based on .NET timers, which wakes the process only when an action is due. Akka's default scheduler polls many times a second.
+/// </summary>
 internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider, IDisposable
 {
     private volatile bool _isDisposed;
 
-    /// <summary>Called by Akka, which finds the class by its name.</summary>
+    /// <summary>Creates the scheduler. Akka calls this constructor by reflection, using the class name from its configuration.</summary>
     public RuntimeScheduler(Config scheduler, ILoggingAdapter log)
         : base(scheduler, log) { }
 
@@ -21,7 +23,7 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
 
     protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow;
 
-    /// <summary>What is due later is not done.</summary>
+    /// <summary>Stops the scheduler. Pending actions are not run.</summary>
     public void Dispose() => _isDisposed = true;
 
     protected override void InternalScheduleTellOnce(TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable? cancelable) =>
@@ -52,17 +54,17 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
     {
         if (_isDisposed)
         {
-            throw new SchedulerException("The actor system has ended: nothing can be scheduled.");
+            throw new SchedulerException("Cannot schedule an action because the actor system has terminated.");
         }
 
-        // Whoever schedules may be in a request, which timers would keep in memory.
+        // The caller may be handling a request. A timer that captured its execution context would keep the request in memory.
         using AsyncFlowControl? flow = ExecutionContext.IsFlowSuppressed() ? null : ExecutionContext.SuppressFlow();
         new Due(this, action, interval).Start(delay, cancelable);
     }
 
     private sealed class Due
     {
-        // Of the runtime's timers: what is due later is due in 49 days.
+        // The maximum delay of a .NET timer, about 49 days. Longer delays are clamped to it.
         private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
         private readonly RuntimeScheduler _scheduler;
         private readonly Action _action;
@@ -74,7 +76,7 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
         {
             (_scheduler, _action, _interval) = (scheduler, action, interval);
 
-            // Not a Timer, which has a finalizer: actors start and cancel several for each call.
+            // Avoid the Timer class, which has a finalizer. Actors start and cancel several timers per call.
             _timer = TimeProvider.System.CreateTimer(static due => ((Due)due!).Act(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 
@@ -106,7 +108,7 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
             }
             catch (Exception e)
             {
-                _scheduler.Log.Error(e, "What was scheduled has failed");
+                _scheduler.Log.Error(e, "A scheduled action failed");
             }
         }
     }

@@ -3,12 +3,12 @@ using Akka.Cluster.Sharding;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// Told to an entity when its region or shard gives it up and when its own <see cref="Passivate"/> is granted. Every
-/// entity answers it with <c>Context.Stop(Self)</c>; being an ordinary message, it waits behind writes in flight.
+/// The message sent to an entity when its region or shard releases it, or when its <see cref="Passivate"/> request is granted. Every entity handles it by
+/// calling <c>Context.Stop(Self)</c>. As a regular message, it is processed only after in-flight writes complete.
 /// </summary>
 public sealed class StopEntity
 {
-    /// <summary>The one instance.</summary>
+    /// <summary>The singleton instance.</summary>
     public static StopEntity Instance { get; } = new();
 
     private StopEntity() { }

@@ -5,20 +5,20 @@ using Akka.Event;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>Published to the event stream when an actor stops because its journal failed.</summary>
-/// <param name="Actor">The actor; its children stop with it.</param>
-/// <param name="Answer">The answer to messages in their mailboxes.</param>
+/// <param name="Actor">The actor that stopped. Its children stop with it.</param>
+/// <param name="Answer">The reply to send for messages left in the mailboxes of the actor and its children.</param>
 internal sealed record StoppedByJournal(IActorRef Actor, object Answer);
 
 /// <summary>
-/// Handles actors that stopped because their journal failed: answers the messages that they did not process, and restarts entities, which may
-/// have work to do without a message.
+/// Handles actors that stopped because their journal failed. Replies to the messages that they did not process, and restarts entities with backoff because an
+/// entity may have work to do without receiving a message.
 /// </summary>
 internal sealed class StoppedActors : HandlerActor, IWithTimers
 {
     private const int MaxDoublings = 6;
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
 
-    // After so long without another failure it is the first again. Longer than the longest pause.
+    // The backoff resets after this long without a failure. The value must exceed the maximum backoff.
     private static readonly TimeSpan Memory = TimeSpan.FromMinutes(2);
     private readonly Dictionary<ActorPath, (object Answer, int Times)> _stopped = [];
     private readonly Func<DeadLetter, bool> _tryRedeliver;
@@ -61,7 +61,7 @@ internal sealed class StoppedActors : HandlerActor, IWithTimers
         }
     }
 
-    // /user/entities-REGION/ENTITY, and in a cluster /system/sharding/REGION/SHARD/ENTITY
+    // Entity paths are /user/entities-REGION/ENTITY, or /system/sharding/REGION/SHARD/ENTITY in a cluster.
     private static ICanTell? RegionOf(ActorPath path) =>
         path.Elements switch
         {
@@ -70,7 +70,10 @@ internal sealed class StoppedActors : HandlerActor, IWithTimers
             _ => null,
         };
 
-    /// <summary>What a stopped actor had in its mailbox is a dead letter; so is what comes before its parent knows that it has stopped.</summary>
+    /// <summary>
+    /// Replies to a dead letter for a stopped actor. Dead letters include the messages left in its mailbox and those that arrived before its parent noticed the
+    /// stop.
+    /// </summary>
     private void Answer(DeadLetter letter)
     {
         if (

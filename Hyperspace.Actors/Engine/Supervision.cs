@@ -5,7 +5,7 @@ using Akka.Pattern;
 
 namespace Hyperspace.Actors.Engine;
 
-/// <summary>Restarts and supervision of actors.</summary>
+/// <summary>Helpers for supervising and restarting actors.</summary>
 internal static class Supervision
 {
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
@@ -15,18 +15,21 @@ internal static class Supervision
     private const int QuickRestarts = 3;
     private const int WithoutEnd = -1;
 
-    /// <summary>Restarts an actor whenever it stops. Akka stops a persistent actor whose journal fails, and would not restart it.</summary>
-    /// <param name="actor">The actor.</param>
-    /// <param name="name">Its name below the singleton.</param>
-    /// <param name="whileStopped">The answer to messages in the meantime.</param>
+    /// <summary>
+    /// Wraps an actor in a backoff supervisor that restarts it whenever it stops. Akka stops a persistent actor whose journal fails and does not restart it by
+    /// default.
+    /// </summary>
+    /// <param name="actor">The props of the supervised actor.</param>
+    /// <param name="name">The name of the actor under its supervisor.</param>
+    /// <param name="whileStopped">The reply to messages that arrive while the actor is stopped.</param>
     public static Props RestartAfterStop(Props actor, string name, object whileStopped) =>
         BackoffSupervisor.Props(
             Backoff.OnStop(actor, name, MinPause, MaxPause, Jitter, WithoutEnd).WithReplyWhileStopped(whileStopped).WithSupervisorStrategy(RestartOrPause())
         );
 
     /// <summary>
-    /// Restarts an actor that throws at once, but stops it, for the pause, when it does so again and again: as for a damaged file, which would fill the log.
-    /// Akka's own count of restarts would also end the restarts after a pause.
+    /// Creates a strategy that restarts a failed actor immediately but stops it after repeated failures, so that backoff applies. Otherwise a corrupt file, for
+    /// example, would flood the log. Akka's own restart limit is not used because it would also end the backoff restarts.
     /// </summary>
     private static OneForOneStrategy RestartOrPause()
     {
@@ -38,10 +41,10 @@ internal static class Supervision
         });
     }
 
-    /// <summary>Delays the start of the peer until the actor has recovered, so that no message is answered from an empty state.</summary>
-    /// <param name="builder">The system.</param>
-    /// <param name="question">A message that it answers after recovery.</param>
-    /// <param name="otherwise">What applies until then; for the log when recovery takes too long.</param>
+    /// <summary>Delays the peer's startup until an actor has recovered, so that no request is served from an empty state.</summary>
+    /// <param name="builder">The actor system's configuration builder.</param>
+    /// <param name="question">A message that the actor replies to after recovery.</param>
+    /// <param name="otherwise">A clause that describes the peer's behavior until the actor has recovered. It is logged if recovery times out.</param>
     public static AkkaConfigurationBuilder WaitForRecovery<TKey>(this AkkaConfigurationBuilder builder, object question, string otherwise) =>
         builder.AddStartup(
             async (system, registry) =>
@@ -53,7 +56,7 @@ internal static class Supervision
                 catch (AskTimeoutException)
                 {
                     system.Log.Warning(
-                        "The journal of {0} could not be read within {1} s; until it is, {2}.",
+                        "Recovery of {0} from its journal did not complete within {1} s. Until it completes, {2}.",
                         typeof(TKey).Name,
                         RecoveryTimeout.TotalSeconds,
                         otherwise

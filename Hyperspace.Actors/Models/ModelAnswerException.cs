@@ -1,5 +1,5 @@
 namespace Hyperspace.Actors.Models;
 
-/// <summary>A model's answer that cannot be used.</summary>
-/// <param name="reason">Why, in words that hold nothing of the answer.</param>
+/// <summary>The exception thrown when a model's response is unusable.</summary>
+/// <param name="reason">The reason for the failure, without any content of the response.</param>
 internal sealed class ModelAnswerException(string reason) : Exception(reason);

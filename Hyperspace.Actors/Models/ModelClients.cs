@@ -7,19 +7,19 @@ using OpenAI;
 
 namespace Hyperspace.Actors.Models;
 
-/// <summary>Makes clients of models' endpoints, of each endpoint's wire. None retries by itself; callers have fallbacks.</summary>
+/// <summary>Creates the client that matches a model endpoint's API. The clients never retry, because their callers have fallbacks.</summary>
 internal static class ModelClients
 {
-    // The package insists on a key; what goes out is that of the HTTP client, or none.
+    // The OpenAI package requires a key. The HTTP handler replaces this placeholder with the real key or removes it.
     private const string NoKey = "none";
 
-    /// <summary>A client to chat with the model.</summary>
+    /// <summary>Creates a chat client for a model endpoint.</summary>
     public static IChatClient Chat(ModelEndpoint endpoint) =>
         endpoint.Wire == ModelWire.Ollama
             ? Ollama(endpoint, ModelHttp.MaxAnswerBytes)
             : OpenAi(endpoint, ModelHttp.MaxAnswerBytes).GetChatClient(endpoint.Model).AsIChatClient();
 
-    /// <summary>An embedder of texts, whose answers have at most <paramref name="maxAnswerBytes"/>.</summary>
+    /// <summary>Creates an embedding generator that accepts responses of up to <paramref name="maxAnswerBytes"/> bytes.</summary>
     public static IEmbeddingGenerator<string, Embedding<float>> Embedder(ModelEndpoint endpoint, int maxAnswerBytes) =>
         endpoint.Wire == ModelWire.Ollama
             ? Ollama(endpoint, maxAnswerBytes)

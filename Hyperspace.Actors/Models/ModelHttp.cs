@@ -5,17 +5,17 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Models;
 
-/// <summary>HTTP to a model's endpoint: its key, and limits on what it may answer.</summary>
+/// <summary>Creates HTTP clients that send a model endpoint's API key and limit the size of its responses.</summary>
 internal static class ModelHttp
 {
-    /// <summary>Most bytes of an answer, unless more is asked for.</summary>
+    /// <summary>The default maximum size of a response, in bytes.</summary>
     public const int MaxAnswerBytes = 1 << 20;
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A client for that endpoint alone. It follows no redirects, which would send the key to another host, and ends an answer that is longer than
-    /// <paramref name="maxAnswerBytes"/> with an <see cref="HttpRequestException"/>. It has no time-out of its own: each call has one.
+    /// Creates an HTTP client for a single endpoint. The client does not follow redirects, which could send the key to another host. It throws
+    /// <see cref="HttpRequestException"/> if a response exceeds <paramref name="maxAnswerBytes"/>. It has no timeout, so each call must set its own.
     /// </summary>
     public static HttpClient Create(ModelEndpoint endpoint, int maxAnswerBytes = MaxAnswerBytes)
     {
@@ -34,15 +34,15 @@ internal static class ModelHttp
         };
     }
 
-    /// <summary>Why a call failed, for a log: never the text of the answer, which may quote the key or the request.</summary>
+    /// <summary>Describes a failed call for the log. The description never includes the response body, which may quote the key or the request.</summary>
     public static string ReasonOf(Exception failure) =>
         failure switch
         {
-            System.ClientModel.ClientResultException { Status: > 0 } e => $"it answered with status {e.Status}",
-            HttpRequestException { StatusCode: { } status } => $"it answered with status {(int)status}",
-            HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } => "its answer is too long",
-            HttpRequestException e => $"it cannot be reached ({e.HttpRequestError})",
-            OperationCanceledException or TimeoutException => "it did not answer in time",
+            System.ClientModel.ClientResultException { Status: > 0 } e => $"the endpoint returned HTTP status {e.Status}",
+            HttpRequestException { StatusCode: { } status } => $"the endpoint returned HTTP status {(int)status}",
+            HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } => "the response is too large",
+            HttpRequestException e => $"the endpoint is unreachable ({e.HttpRequestError})",
+            OperationCanceledException or TimeoutException => "the request timed out",
             ModelAnswerException => failure.Message,
             _ when failure.InnerException is { } inner => ReasonOf(inner),
             _ => failure.GetType().Name,
@@ -64,7 +64,7 @@ internal static class ModelHttp
             left -= read.Length;
             if (left < 0)
             {
-                throw new HttpRequestException(HttpRequestError.ConfigurationLimitExceeded, "The model's answer is too long.");
+                throw new HttpRequestException(HttpRequestError.ConfigurationLimitExceeded, "The model's response exceeds the size limit.");
             }
         }
     }

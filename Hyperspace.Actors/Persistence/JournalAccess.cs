@@ -8,15 +8,17 @@ namespace Hyperspace.Actors.Persistence;
 /// <summary>Accesses a peer's journals directly, in SQLite or PostgreSQL as configured.</summary>
 public static class JournalAccess
 {
-    /// <summary>Whether a data directory has journals in files, which its first start with a database takes there.</summary>
+    /// <summary>Returns whether a data directory contains journal files. The first start with a database migrates these files into the database.</summary>
     public static bool HasJournalFiles(string dataDirectory) =>
         File.Exists(Path.Combine(dataDirectory, SqliteJournals.DefaultFile)) || File.Exists(Path.Combine(dataDirectory, SqliteJournals.PaymentsFile));
 
-    /// <summary>Why a journal of a peer cannot be written just now; null: it can. Waits for a second for a program that has it locked.</summary>
+    /// <summary>
+    /// Returns the reason why a journal cannot be written right now, or null if it is writable. Waits up to one second if another program holds a lock.
+    /// </summary>
     public static string? WhyNotWritable(PeerOptions options, string journal) =>
         options.Database is { } database ? PostgresJournals.WhyNotWritable(database) : SqliteJournals.WhyNotWritable(FileOf(options, journal));
 
-    /// <summary>Opens a journal of a peer to read it beside its writer.</summary>
+    /// <summary>Opens a peer's journal for reading concurrently with its writer.</summary>
     internal static IJournalReader Read(PeerOptions options, string journal) =>
         options.Database is { } database ? PostgresJournals.Read(database, journal) : new JournalReader(FileOf(options, journal));
 

@@ -7,15 +7,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Telemetry;
 
-/// <summary>Where the log lines of actors go.</summary>
+/// <summary>Passes the host's logger factory to the actor system.</summary>
 internal sealed class HostLoggerSetup(ILoggerFactory loggers) : Setup
 {
-    /// <summary>The host's loggers.</summary>
+    /// <summary>The host's logger factory.</summary>
     public ILoggerFactory Loggers => loggers;
 }
 
-/// <summary>Hands the log lines of actors to the host's log, each under its class: Akka.Hosting's own logger writes all of them under one name, with what Akka
-/// knows of them as text.</summary>
+/// <summary>
+/// Forwards actor log events to the host's logging, with the actor's class as the category. Akka.Hosting's logger is not used because it writes all events
+/// under one category and embeds Akka's metadata in the message text.
+/// </summary>
 internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
     private readonly Dictionary<Type, ILogger> _loggers = [];
@@ -54,7 +56,10 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
         logger.Log(level, default, happened.Message, happened.Cause, static (text, _) => Convert.ToString(text, CultureInfo.InvariantCulture) ?? "");
     }
 
-    /// <summary>Akka tells of each attempt to reach a process that is gone, with stacks; the cluster's own actor tells of it once.</summary>
+    /// <summary>
+    /// Returns whether an event is one of those that Akka logs, with stack traces, on every attempt to reach a lost process.
+    /// <see cref="Clustering.MembersActor"/> already logs the loss once.
+    /// </summary>
     private static bool IsOfLostMember(LogEvent happened) =>
         happened.Cause?.GetType().Name is "EndpointDisassociatedException" or "InvalidAssociation" or "ShutDownAssociation" or "HopelessAssociation"
         || (
@@ -64,7 +69,10 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
         );
 }
 
-/// <summary>What Akka has to say before the host's log listens and after it has stopped: problems only, and never on stdout, which programs read.</summary>
+/// <summary>
+/// The logger that Akka uses before the host's logging starts and after it stops. Writes only warnings and errors, and writes them to stderr because other
+/// programs parse stdout.
+/// </summary>
 internal sealed class FallbackLogger : MinimalLogger
 {
     protected override void Log(object message)

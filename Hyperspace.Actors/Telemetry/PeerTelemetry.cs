@@ -9,16 +9,16 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Telemetry;
 
-/// <summary>What a peer's primitives measure and trace, for whoever listens; docs/telemetry.md has the list.</summary>
+/// <summary>The metrics and traces that a peer's primitives emit. See docs/telemetry.md for the full list.</summary>
 public static class PeerTelemetry
 {
     /// <summary>The name of the meter and of the activity source.</summary>
     public const string Name = "Hyperspace";
 
-    /// <summary>What stands for names beyond those that are told apart.</summary>
+    /// <summary>The tag value that replaces unknown values and values beyond the cardinality limit.</summary>
     public const string Other = "_OTHER";
 
-    /// <summary>Names of tools that metrics tell apart: those of others are chosen by others.</summary>
+    /// <summary>The maximum number of distinct tool names in metric tags. Other peers choose their tool names, so the cardinality must be bounded.</summary>
     public const int MaxToolNames = 200;
 
     private const string Currencies = "hyperspace.currency";
@@ -30,39 +30,39 @@ public static class PeerTelemetry
         .. typeof(ErrorCodes).GetFields(BindingFlags.Public | BindingFlags.Static).Where(f => f.IsLiteral).Select(f => (string)f.GetRawConstantValue()!),
     ];
 
-    // Those of the semantic conventions for tools, and for runs of minutes.
+    // The buckets from the semantic conventions for tool calls, extended for runs that take minutes.
     private static readonly InstrumentAdvice<double> Seconds = new()
     {
         HistogramBucketBoundaries = [0.01, 0.02, 0.04, 0.08, 0.16, 0.32, 0.64, 1.28, 2.56, 5.12, 10.24, 20.48, 40.96, 81.92, 163.84, 327.68],
     };
 
-    private static readonly Counter<double> Income = Meter.CreateCounter<double>("hyperspace.income", "{coin}", "What others paid this peer.");
+    private static readonly Counter<double> Income = Meter.CreateCounter<double>("hyperspace.income", "{coin}", "The amount that other peers and clients paid to this peer.");
 
     private static readonly Counter<double> IncomeReturned = Meter.CreateCounter<double>(
         "hyperspace.income.returned",
         "{coin}",
-        "What this peer gave back of it, as for calls that failed."
+        "The amount of income that this peer refunded, for example for failed calls."
     );
 
-    private static readonly Counter<double> Spending = Meter.CreateCounter<double>("hyperspace.spending", "{coin}", "What this peer's sessions spent.");
+    private static readonly Counter<double> Spending = Meter.CreateCounter<double>("hyperspace.spending", "{coin}", "The amount that this peer's sessions spent.");
 
-    /// <summary>Its activities follow a call through the peer.</summary>
+    /// <summary>The activity source that traces calls through the peer.</summary>
     internal static ActivitySource Activities { get; } = new(Name);
 
     internal static Histogram<double> ToolCalls { get; } =
-        Meter.CreateHistogram("gen_ai.execute_tool.duration", "s", "Calls of tools by this peer's agents, here or at other peers.", null, Seconds);
+        Meter.CreateHistogram("gen_ai.execute_tool.duration", "s", "The duration of local and remote tool calls made by this peer's agents.", null, Seconds);
 
     internal static Histogram<double> ServedCalls { get; } =
-        Meter.CreateHistogram("hyperspace.tool.served.duration", "s", "Runs of this peer's tools for others.", null, Seconds);
+        Meter.CreateHistogram("hyperspace.tool.served.duration", "s", "The duration of tool calls that this peer served for other callers.", null, Seconds);
 
-    internal static Counter<long> Tasks { get; } = Meter.CreateCounter<long>("hyperspace.tasks", "{task}", "Tasks of this peer's agents that have ended.");
+    internal static Counter<long> Tasks { get; } = Meter.CreateCounter<long>("hyperspace.tasks", "{task}", "The number of finished tasks of this peer's agents.");
 
     internal static Counter<long> Runs { get; } =
-        Meter.CreateCounter<long>("hyperspace.learning.records", "{record}", "Runs, of this peer's agents and of others, that were kept to learn from.");
+        Meter.CreateCounter<long>("hyperspace.learning.records", "{record}", "The number of local and remote runs stored for learning.");
 
-    internal static ObservedNumber Peers { get; } = new(Meter, "hyperspace.peers", "{peer}", "Peers that are connected.");
+    internal static ObservedNumber Peers { get; } = new(Meter, "hyperspace.peers", "{peer}", "The number of connected peers.");
 
-    internal static ObservedNumber Tools { get; } = new(Meter, "hyperspace.tools", "{tool}", "Tools that this peer offers to others.");
+    internal static ObservedNumber Tools { get; } = new(Meter, "hyperspace.tools", "{tool}", "The number of tools that this peer offers to other peers.");
 
     internal static void Earned(Amount amount) => Add(Income, amount);
 
@@ -70,24 +70,27 @@ public static class PeerTelemetry
 
     internal static void Spent(Amount amount) => Add(Spending, amount);
 
-    /// <summary>The name of a tool as an attribute.</summary>
+    /// <summary>Returns the tag value for a tool name, or <see cref="Other"/> if <see cref="MaxToolNames"/> other names are already in use.</summary>
     internal static string ToolName(string name) =>
         ToolNames.TryGetValue(name, out var known) ? known
         : ToolNames.Count < MaxToolNames ? ToolNames.GetOrAdd(name, name)
         : Other;
 
-    /// <summary>The code of a failure, of a text that begins with one, as an attribute: others may have written it.</summary>
+    /// <summary>
+    /// Returns the error code at the start of an error message as a tag value. Unknown codes become <see cref="Other"/>, because the message may come from
+    /// another peer.
+    /// </summary>
     internal static string ErrorType(string error)
     {
         var end = error.IndexOf(':', StringComparison.Ordinal);
         return KnownCodes.TryGetValue(end < 0 ? error : error[..end], out var code) ? code : Other;
     }
 
-    /// <summary>Measures a tool's run.</summary>
-    /// <param name="runs">The histogram.</param>
-    /// <param name="tool">The tool's name.</param>
-    /// <param name="error">Why it failed; null when it did not.</param>
-    /// <param name="duration">How long it took.</param>
+    /// <summary>Records the duration of a tool call.</summary>
+    /// <param name="runs">The histogram to record in.</param>
+    /// <param name="tool">The name of the tool.</param>
+    /// <param name="error">The error message, or null if the call succeeded.</param>
+    /// <param name="duration">The duration of the call.</param>
     internal static void Record(Histogram<double> runs, string tool, string? error, TimeSpan duration)
     {
         if (!runs.Enabled)
@@ -104,9 +107,9 @@ public static class PeerTelemetry
         runs.Record(duration.TotalSeconds, tags);
     }
 
-    /// <summary>Begins the activity of a tool's run, by the semantic conventions for them.</summary>
-    /// <param name="tool">The tool's name.</param>
-    /// <param name="parent">The <c>traceparent</c> that it belongs to, when the current activity does not tell.</param>
+    /// <summary>Starts the activity for a tool call, following the OpenTelemetry semantic conventions.</summary>
+    /// <param name="tool">The name of the tool.</param>
+    /// <param name="parent">The <c>traceparent</c> of the parent span, or null to use the current activity.</param>
     internal static Activity? StartTool(string tool, string? parent = null)
     {
         if (parent is null && !(Activity.Current is null ? TraceContext.MayBegin(Activities) : Activities.HasListeners()))
@@ -122,7 +125,7 @@ public static class PeerTelemetry
         return activity?.SetTag("gen_ai.operation.name", "execute_tool").SetTag("gen_ai.tool.name", tool);
     }
 
-    /// <summary>Begins the activity of a task, which an actor keeps until the task has ended; it is not the current one of anybody.</summary>
+    /// <summary>Starts the activity for a task without making it the current activity. The task's actor holds the activity until the task ends.</summary>
     internal static Activity? StartTask(TaskRequest task)
     {
         if (!Activities.HasListeners())
@@ -138,7 +141,7 @@ public static class PeerTelemetry
         return activity?.SetTag("gen_ai.operation.name", "invoke_workflow").SetTag("gen_ai.workflow.name", task.TaskType);
     }
 
-    /// <summary>Ends the activity of a tool's run, or of a task.</summary>
+    /// <summary>Ends the activity of a tool call or a task.</summary>
     internal static void End(Activity? activity, string? error)
     {
         if (activity is null)
@@ -148,7 +151,7 @@ public static class PeerTelemetry
 
         if (error is not null)
         {
-            // Its words may hold what was asked.
+            // Record only the error code, because the message may contain request data.
             activity.SetTag(Libp2pTelemetry.ErrorType, ErrorType(error)).SetStatus(ActivityStatusCode.Error);
         }
 

@@ -5,25 +5,28 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Carries the hybrid clock from one process to the next. Others keep the record with the latest time, so they would pass over new prices and notes of a
-/// successor whose machine's clock is behind. The database's own clock is the common measure, and needn't be right.
+/// Keeps the hybrid clock monotonic across failovers. Other peers keep the record with the latest timestamp, so they would ignore new prices and notes from a
+/// new leader whose clock is behind. The database clock serves as the common reference and does not have to be accurate.
 /// </summary>
 internal static class ClockTable
 {
     private const string Now = "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
 
-    // Less than a takeover takes; smaller changes are not worth a write.
+    // Shorter than a failover, so smaller changes in the offset are not worth a write.
     private const long ToleranceMs = 100;
 
-    // While a hybrid clock waits for its wall clock, sequence numbers of capability records go on by one each.
+    // While a hybrid clock is ahead of its wall clock, the sequence number advances by one for each capability record. This margin covers those records.
     private const long TermMs = 1000;
 
-    /// <summary>The latest time that earlier terms may have signed, in unix milliseconds; from now on this process's clock counts.</summary>
+    /// <summary>
+    /// Records this process's clock as the leader's clock. Returns the latest timestamp, in Unix milliseconds, that earlier terms may have signed.
+    /// </summary>
     public static async Task<ulong> TakeOverAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
 
-        // Nobody takes what is signed further ahead: a clock that was so wrong must not spoil its successor.
+        // Peers reject records signed further in the future than the maximum clock skew. Ignore such timestamps, so that a badly wrong clock does not affect
+        // the next leader.
         await using var read = connection.Command(
             $"SELECT coalesce(max(ms), 0) FROM hyperspace.clock, unnest(ARRAY[signed_ms + $1, {Now} + ahead_ms]) AS ms WHERE ms <= $2",
             TermMs,
@@ -35,7 +38,10 @@ internal static class ClockTable
         return (ulong)until;
     }
 
-    /// <summary>Follows a clock that drifts or is set. What it showed until now may have been signed.</summary>
+    /// <summary>
+    /// Updates the stored clock offset if the leader's clock has drifted or been adjusted. Also records the time that the clock had reached, because that time
+    /// may have been signed.
+    /// </summary>
     public static async Task ShowAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {
         await using var write = connection.Command(

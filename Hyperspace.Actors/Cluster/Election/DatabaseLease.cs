@@ -11,23 +11,24 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// The right to run a peer on its database. One process has it: it holds a lock of PostgreSQL, which ends with its connection, and the number of its term,
-/// without which the database takes no write. So whoever lost the lock unawares can't write beside its successor.
+/// Leader election for the processes of a peer that share a database. The leader holds a PostgreSQL advisory lock, which is released when its connection
+/// closes, and a term number that acts as a fencing token. The database accepts writes only from the current term, so a leader that has unknowingly lost the
+/// lock cannot write alongside its successor.
 /// </summary>
 public sealed class DatabaseLease : IAsyncDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
 
-    // For the lock of a process that was killed a moment ago.
+    // Allows time for the lock of a just-killed process to be released.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    // The process that runs the peer shows itself twice a second, unless it hangs.
+    // The leader sends a heartbeat twice a second unless it hangs.
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(10);
 
-    // After the database was away, who ran the peer has this long to go on.
+    // After a database outage, the previous leader has this long to reacquire the lock.
     private static readonly TimeSpan Precedence = TimeSpan.FromSeconds(3);
 
-    // Where another process is ready to go on at once, it should.
+    // A follower that is still warming up waits this long, so that a follower that is ready wins the election.
     private static readonly TimeSpan Courtesy = TimeSpan.FromMilliseconds(250);
     private readonly DatabaseOptions _database;
     private readonly string _text;
@@ -41,25 +42,29 @@ public sealed class DatabaseLease : IAsyncDisposable
     private DatabaseLease(DatabaseOptions database, TimeProvider time) =>
         (_database, _time, _text) = (database, time, PostgresConnection.Text(database.Url, isPooled: false));
 
-    /// <summary>The number of this process's term.</summary>
+    /// <summary>The term in which this process is the leader.</summary>
     public long Term { get; private set; }
 
     /// <inheritdoc cref="DatabaseOptions.SignedUntilMs"/>
     public ulong SignedUntilMs { get; private set; }
 
-    /// <summary>Ends when another process runs the peer, or when this one can't tell: it must stop.</summary>
+    /// <summary>
+    /// A task that completes when another process has become the leader, or when this process can no longer verify its leadership. The process must then stop.
+    /// </summary>
     public Task Lost => _lost.Task;
 
     /// <summary>
-    /// Makes the tables, and waits for the lease: while another process has it, for ever in a cluster. The history of journal files in the data directory is
-    /// taken over into the database.
+    /// Creates the tables and waits to become the leader. In a cluster, waits indefinitely while another process is the leader. Then migrates any journal files
+    /// in the data directory into the database.
     /// </summary>
-    /// <param name="database">Where.</param>
-    /// <param name="dataDirectory">Has the peer's keys, which are made for a new one.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="standingBy">Told once who runs the peer, before it waits for long.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="DatabaseException">It can't be used, or is another peer's, or another process runs the peer and there is no cluster.</exception>
+    /// <param name="database">The database options.</param>
+    /// <param name="dataDirectory">The directory that contains the peer's keys. Keys are created for a new peer.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="standingBy">Called once with the current leader when this process starts waiting as a follower.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="DatabaseException">
+    /// The database is unusable or belongs to another peer, or another process is the leader and no cluster is configured.
+    /// </exception>
     public static async Task<DatabaseLease> TakeAsync(
         DatabaseOptions database,
         string dataDirectory,
@@ -77,7 +82,7 @@ public sealed class DatabaseLease : IAsyncDisposable
             await JournalMove.AnnounceAsync(connection, dataDirectory, cancellationToken).ConfigureAwait(false);
             await lease.WaitAsync(dataDirectory, standingBy, cancellationToken).ConfigureAwait(false);
 
-            // The others take a process for hung that does not show itself, however long its history is.
+            // Start the heartbeats before the migration, which can take long. Followers treat a leader without heartbeats as hung.
             lease._keeping = lease.KeepAsync();
             await JournalMove.RunAsync(database with { Term = lease.Term }, dataDirectory, cancellationToken).ConfigureAwait(false);
             PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkFile), Encoding.UTF8.GetBytes(database.Url.ToString()));
@@ -95,7 +100,7 @@ public sealed class DatabaseLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives the lease back; another process may have it at once.</summary>
+    /// <summary>Releases the lease, so that another process can acquire it immediately.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
@@ -110,7 +115,7 @@ public sealed class DatabaseLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens the connection of this process, which hears when the lease is given back.</summary>
+    /// <summary>Opens this process's dedicated connection and subscribes it to lock release notifications.</summary>
     private async Task<NpgsqlConnection> ConnectAsync(CancellationToken cancellationToken)
     {
         _connection = await PostgresConnection.OpenAsync(_text, cancellationToken).ConfigureAwait(false);
@@ -132,7 +137,7 @@ public sealed class DatabaseLease : IAsyncDisposable
             }
             catch (Exception e) when (e is NpgsqlException or InvalidOperationException)
             {
-                // The entry is removed by others when it is old.
+                // Other processes remove the entry when it expires.
             }
 
             await connection.DisposeAsync().ConfigureAwait(false);
@@ -176,8 +181,8 @@ public sealed class DatabaseLease : IAsyncDisposable
                     if (_database.Cluster is null)
                     {
                         throw new DatabaseException(
-                            $"Another process runs this peer on {_database.Url}{Place(other)}. "
-                                + "Stop it, or start both with --cluster NAME to have one take over from the other."
+                            $"Another process is already running this peer on {_database.Url}{Place(other)}. "
+                                + $"Stop that process, or start both with --cluster NAME to enable failover."
                         );
                     }
 
@@ -185,7 +190,7 @@ public sealed class DatabaseLease : IAsyncDisposable
                     isTold = true;
                 }
 
-                // Ends at once when who runs the peer gives it back.
+                // Returns immediately when the leader releases the lock.
                 if (await _connection.WaitAsync(Look, cancellationToken).ConfigureAwait(false) && _database.Status.IsWarmingUp)
                 {
                     await Task.Delay(Courtesy, cancellationToken).ConfigureAwait(false);
@@ -196,7 +201,7 @@ public sealed class DatabaseLease : IAsyncDisposable
                 awayAt = Environment.TickCount64;
                 if (IsPast(shownAt, ClusterLimits.Silence))
                 {
-                    // Perhaps only this process can't reach it: as a member it would keep its shards from those that can.
+                    // This process may be the only one that cannot reach the database. Leave the cluster so that its shards move to processes that can.
                     _database.Status.ActiveGateway = null;
                 }
 
@@ -206,7 +211,9 @@ public sealed class DatabaseLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for writes under way; false when one of them does not end, as of a process that hangs.</summary>
+    /// <summary>
+    /// Waits for in-flight writes and begins a new term. Returns false if a write does not complete in time, for example because its process hangs.
+    /// </summary>
     private async Task<bool> TryBeginTermAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
@@ -228,7 +235,7 @@ public sealed class DatabaseLease : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Shows that this process is there, and takes the lock again when the connection broke.</summary>
+    /// <summary>Sends heartbeats until the lease is disposed or lost, and reacquires the lock after a connection failure.</summary>
     private async Task KeepAsync()
     {
         try
@@ -244,13 +251,13 @@ public sealed class DatabaseLease : IAsyncDisposable
         }
         catch
         {
-            // A defect, which DisposeAsync throws: nobody looks any more who runs the peer.
+            // An unexpected exception, which DisposeAsync rethrows. Leadership is no longer monitored, so treat the lease as lost.
             _lost.TrySetResult();
             throw;
         }
     }
 
-    /// <summary>False when another process has taken the peer over.</summary>
+    /// <summary>Sends a heartbeat, or reconnects if the connection was lost. Returns false if another process has become the leader.</summary>
     private async Task<bool> LookAsync()
     {
         try
@@ -269,14 +276,14 @@ public sealed class DatabaseLease : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or DbException or InvalidOperationException || PostgresConnection.IsOutage(e))
         {
-            // Whatever the server says while it restarts or another one takes its place: the next look is on a new connection.
+            // The server can return any error during its own restart or failover. Use a new connection for the next heartbeat.
             await CloseAsync().ConfigureAwait(false);
         }
 
         return true;
     }
 
-    /// <summary>Connects again; false when another process has taken the peer over.</summary>
+    /// <summary>Reconnects and tries to reacquire the lock. Returns false if another process has become the leader.</summary>
     private async Task<bool> TakeAgainAsync(CancellationToken cancellationToken)
     {
         _connection = await PostgresConnection.OpenAsync(_text, cancellationToken).ConfigureAwait(false);
@@ -288,7 +295,7 @@ public sealed class DatabaseLease : IAsyncDisposable
 
         if (!await PeerLock.TryTakeAsync(_connection, cancellationToken).ConfigureAwait(false))
         {
-            // What is left of the broken connection has it, or a successor, which the next look tells.
+            // Either the session of the broken connection or a new leader holds the lock. The next attempt checks the term again.
             await CloseAsync().ConfigureAwait(false);
         }
 

@@ -10,25 +10,25 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>
-/// Copies of the small files that are in no journal and no store (conversations, webhooks, known peers) in the peer's database, for the process that takes
-/// over. For one caller at a time.
+/// Copies the small files that are in neither a journal nor a store (conversations, webhooks, known peers) to the peer's database, so that the next leader can
+/// restore them. This type is not thread-safe.
 /// </summary>
-/// <param name="database">Where, with the term of this process.</param>
-/// <param name="dataDirectory">Has the files.</param>
+/// <param name="database">The database options, including this process's term.</param>
+/// <param name="dataDirectory">The directory that contains the files.</param>
 public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
 {
-    // The last term in which this directory's process ran the peer: its files are newer than its copies.
+    // Records the last term in which this directory's process was the leader. The local files are newer than the copies from that term.
     private const string TermFile = "term";
     private const string Folder = "threads";
     private const int PartBytes = 256 * 1024;
 
-    // Older versions copied these, too. Such a copy is restored, and stays until the rows of its store are in the database.
+    // Older versions also copied these files. Such a copy is restored, and it is retained until the store's rows are in the database.
     private static readonly string[] Databases = ["learning.db", "matrix.db", "memory.db", "prices.db"];
     private static readonly string[] Others = ["webhooks.json", "peers", "akka-clients.json", "memory-holders"];
     private Dictionary<string, (long, DateTime)>? _saved;
 
-    /// <summary>Writes what has changed.</summary>
-    /// <exception cref="System.Data.Common.DbException">The database is away, or this process does not run the peer any more.</exception>
+    /// <summary>Copies the changed files to the database.</summary>
+    /// <exception cref="System.Data.Common.DbException">The database is unavailable, or this process is no longer the leader.</exception>
     public async Task SaveAsync(CancellationToken cancellationToken)
     {
         var files = Others
@@ -61,11 +61,11 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     }
 
     /// <summary>
-    /// Writes all files and stores, unless the database has journals: then the peer was run on it, and what it has may be newer. Stores that were only
-    /// written, and never changed, are of a start that was broken off.
+    /// Copies all files and stores to the database, unless it already contains journal events, in which case its data may be newer. Stores that were uploaded
+    /// but never modified are left over from an interrupted start and are overwritten.
     /// </summary>
-    /// <exception cref="System.Data.Common.DbException">The database is away, or this process does not run the peer any more.</exception>
-    /// <exception cref="DatabaseException">Another process has run the peer without this history.</exception>
+    /// <exception cref="System.Data.Common.DbException">The database is unavailable, or this process is no longer the leader.</exception>
+    /// <exception cref="DatabaseException">Another process has already run the peer on the database without this directory's data.</exception>
     public async Task SaveFirstAsync(CancellationToken cancellationToken)
     {
         await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.Text(database.Url), cancellationToken).ConfigureAwait(false);
@@ -80,8 +80,9 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
             if ((bool)(await changed.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!)
             {
                 throw new DatabaseException(
-                    $"{dataDirectory} has a history of this peer, and another process has run it on {database.Url} without that. To go on with this history, "
-                        + "stop the other processes and make the database anew; to go on with the database's, move the files *.db of this directory away."
+                    $"{dataDirectory} contains data of this peer, but another process has already run the peer on {database.Url} without that data. "
+                        + $"To keep the directory's data, stop the other processes and recreate the database. "
+                        + $"To keep the database's data, move the *.db files out of the directory."
                 );
             }
 
@@ -92,10 +93,10 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     }
 
     /// <summary>
-    /// Before the peer starts: replaces the files by their copies, and deletes conversations that have none, unless this directory's process was the last that
-    /// ran the peer. Returns how many were replaced.
+    /// Restores the files from the database and deletes conversations that have no copy there, unless this directory's process was the last leader. Call this
+    /// method before the peer starts. Returns the number of restored files.
     /// </summary>
-    /// <exception cref="DatabaseException">The database is away.</exception>
+    /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public async Task<int> RestoreAsync(CancellationToken cancellationToken)
     {
         var mark = Path.Combine(dataDirectory, TermFile);
@@ -127,7 +128,7 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
                 File.Delete(Path.Combine(dataDirectory, deleted));
             }
 
-            // Of an older version that was killed while it copied.
+            // Delete temporary files left by an older version that was killed while copying.
             Array.ForEach(Databases, name => SqliteFile.Delete(Path.Combine(dataDirectory, name + ".copy")));
             MarkTerm();
             return names.Count;
@@ -148,7 +149,7 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
 
     private async Task WriteAsync(NpgsqlConnection connection, string name, CancellationToken cancellationToken)
     {
-        // Its owner replaces it whole, or deletes it, also while it is read.
+        // The file's owner may replace or delete it while it is being read.
         await using var file = new FileStream(Path.Combine(dataDirectory, name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
         await RunAsync("SELECT hyperspace.hold_term($1, false)", database.Term).ConfigureAwait(false);
@@ -218,7 +219,7 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
         File.Move(copy, path);
     }
 
-    // Whatever the database says, only files that this peer would have copied are written.
+    // Restore only files that this peer would have copied, regardless of the names in the database.
     private static bool IsKnown(string name) =>
         Databases.Contains(name)
         || Others.Contains(name)

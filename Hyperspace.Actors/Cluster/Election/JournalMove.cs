@@ -9,10 +9,10 @@ using NpgsqlTypes;
 
 namespace Hyperspace.Actors.Cluster.Election;
 
-/// <summary>Takes the history of a peer that had its journals in files over into its database, whole or not at all.</summary>
+/// <summary>Atomically migrates a peer's journals from SQLite files to its PostgreSQL database.</summary>
 internal static class JournalMove
 {
-    /// <summary>Added to the name of a file whose history is in the database.</summary>
+    /// <summary>The suffix added to the name of a journal file after it has been migrated.</summary>
     public const string Moved = ".moved";
 
     private static readonly (string Journal, string File)[] Files =
@@ -21,7 +21,9 @@ internal static class JournalMove
         (Journals.Payments, SqliteJournals.PaymentsFile),
     ];
 
-    /// <summary>Tells the database whether a data directory has a history that is still to come, so that no other process begins without it.</summary>
+    /// <summary>
+    /// Records in the database whether a data directory has journal files awaiting migration, so that no other process starts the peer without them.
+    /// </summary>
     public static async Task AnnounceAsync(NpgsqlConnection connection, string dataDirectory, CancellationToken cancellationToken)
     {
         await using var command = connection.Command(
@@ -34,8 +36,8 @@ internal static class JournalMove
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Looks whether a process may begin with what the database has.</summary>
-    /// <exception cref="DatabaseException">It has nothing, and another process was to bring the history.</exception>
+    /// <summary>Verifies that this process may start the peer from the database's current contents.</summary>
+    /// <exception cref="DatabaseException">The database is empty, and another process has journal files awaiting migration.</exception>
     public static async Task RequireHistoryAsync(NpgsqlConnection connection, DatabaseUrl url, string dataDirectory, CancellationToken cancellationToken)
     {
         await using var command = connection.Command(
@@ -47,17 +49,17 @@ internal static class JournalMove
         if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string place)
         {
             throw new DatabaseException(
-                $"The history of this peer, with its money, is still in {place}, and {url} is empty: start the peer there first, which takes it "
-                    + "over. If those files are lost, make the database anew."
+                $"The database {url} is empty, and this peer's data, including its funds, is still in {place}. "
+                    + $"Start the peer there first to migrate the data. If those files are lost, recreate the database."
             );
         }
     }
 
-    /// <summary>Copies the journals of a data directory, if it has some, and renames the files.</summary>
-    /// <param name="database">Where to, with the term of this process.</param>
-    /// <param name="dataDirectory">Has them.</param>
-    /// <param name="cancellationToken">Ends it; nothing is copied then.</param>
-    /// <exception cref="DatabaseException">The database has another history already.</exception>
+    /// <summary>Copies a data directory's journal files, if any, to the database and then renames the files.</summary>
+    /// <param name="database">The target database, including this process's term.</param>
+    /// <param name="dataDirectory">The directory that contains the journal files.</param>
+    /// <param name="cancellationToken">Cancels the migration, in which case no journal is copied.</param>
+    /// <exception cref="DatabaseException">The database already contains a different history.</exception>
     public static async Task RunAsync(DatabaseOptions database, string dataDirectory, CancellationToken cancellationToken)
     {
         if (!JournalAccess.HasJournalFiles(dataDirectory))
@@ -65,7 +67,7 @@ internal static class JournalMove
             return;
         }
 
-        // First, since others may begin when the journals are there.
+        // Copy the other files first, because other processes may start as soon as the journals are in the database.
         await new FileCopies(database, dataDirectory).SaveFirstAsync(cancellationToken).ConfigureAwait(false);
         var (url, left) = (database.Url, Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
         await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.Text(url, isPooled: false), cancellationToken).ConfigureAwait(false);
@@ -80,8 +82,8 @@ internal static class JournalMove
                 if (await IsThereAsync(connection, file, journal, cancellationToken).ConfigureAwait(false) is not { } isThere)
                 {
                     throw new DatabaseException(
-                        $"{Path.Combine(dataDirectory, name)} has a history of this peer, and {url} has another one. "
-                            + $"Start with the one that is right: without --database, or with {name} moved away."
+                        $"{Path.Combine(dataDirectory, name)} and {url} contain different histories of this peer. "
+                            + $"To use the file, start without --database. To use the database, move {name} out of the data directory."
                     );
                 }
 
@@ -106,7 +108,9 @@ internal static class JournalMove
         }
     }
 
-    /// <summary>Whether the file's events are in the database, of which it may be a start that was cut off; null: it has others.</summary>
+    /// <summary>
+    /// Returns whether the file's events are already in the database, as after an interrupted start. Returns null if the database contains different events.
+    /// </summary>
     private static async Task<bool?> IsThereAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
     {
         using var last = file.Command("SELECT ordering, persistence_id, sequence_number FROM journal ORDER BY ordering DESC LIMIT 1");

@@ -5,11 +5,16 @@ using Npgsql;
 
 namespace Hyperspace.Actors.Cluster.Election;
 
-/// <summary>Whose journals the database has.</summary>
+/// <summary>
+/// Accesses the <c>hyperspace.peer</c> table, which records the peer that owns the database, the formats written to it, and the current term. The term is the
+/// fencing token that blocks writes from previous leaders.
+/// </summary>
 internal static class PeerTable
 {
-    /// <summary>Makes the database this peer's when it is nobody's, with the keys that the data directory has or gets.</summary>
-    /// <exception cref="DatabaseException">It is another peer's, or another cluster's.</exception>
+    /// <summary>
+    /// Registers this peer as the owner of the database if it has no owner yet. Uses the keys in the data directory, creating them if necessary.
+    /// </summary>
+    /// <exception cref="DatabaseException">The database belongs to another peer or another cluster.</exception>
     public static async Task EnrolAsync(
         NpgsqlConnection connection,
         DatabaseOptions database,
@@ -22,8 +27,8 @@ internal static class PeerTable
         if (!IdentityStore.IsIn(dataDirectory) && await OwnerAsync(connection, cancellationToken).ConfigureAwait(false) is { PeerId: var there })
         {
             throw new DatabaseException(
-                $"{url} has the peer {there}, whose keys are not in {dataDirectory}. "
-                    + "Bring them: 'hyperspace cluster export FILE' where it runs, 'hyperspace cluster import FILE' here."
+                $"{url} belongs to peer {there}, but its keys are not in {dataDirectory}. "
+                    + $"Run 'hyperspace cluster export FILE' on a machine that runs the peer, then 'hyperspace cluster import FILE' on this machine."
             );
         }
 
@@ -44,20 +49,20 @@ internal static class PeerTable
         if (owner != self)
         {
             throw new DatabaseException(
-                $"{url} has the peer {owner}, and {dataDirectory} has the keys of {self}. Give each peer a database of its own; "
-                    + "another process of one peer needs its keys: 'hyperspace cluster export FILE' where it runs, 'hyperspace cluster import FILE' "
-                    + "here, into an empty directory."
+                $"{url} belongs to peer {owner}, but {dataDirectory} contains the keys of peer {self}. Use a separate database for each peer. To add "
+                    + $"a process to the existing peer, run 'hyperspace cluster export FILE' on a machine that runs it, then 'hyperspace cluster import "
+                    + $"FILE' on this machine with an empty data directory."
             );
         }
 
         if (database.Cluster is { } given && cluster != given)
         {
-            throw new DatabaseException($"The cluster of {url} is called '{cluster}', not '{given}'; give --cluster {cluster}.");
+            throw new DatabaseException($"{url} belongs to cluster '{cluster}', not '{given}'. Pass --cluster {cluster}.");
         }
     }
 
-    /// <summary>Looks whether this build can read what others may have written that ran the peer.</summary>
-    /// <exception cref="DatabaseException">It can't.</exception>
+    /// <summary>Verifies that this build can read every format that earlier leaders may have written.</summary>
+    /// <exception cref="DatabaseException">The database may contain a format that this build cannot read.</exception>
     public static async Task RequireReadableAsync(NpgsqlConnection connection, DatabaseOptions database, CancellationToken cancellationToken)
     {
         if (database.Formats.Count == 0)
@@ -72,13 +77,13 @@ internal static class PeerTable
         if (await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string unknown)
         {
             throw new DatabaseException(
-                $"A newer version of this program has run the peer of {database.Url}, and may have written what this one can't read ('{unknown}'). "
-                    + "Update this one; it has changed nothing."
+                $"A newer version of Hyperspace has used {database.Url} and may have written data that this version cannot read (format "
+                    + $"'{unknown}'). Upgrade this installation. No data was changed."
             );
         }
     }
 
-    /// <summary>Begins the next term, in which this build may write what it knows. Returns its number.</summary>
+    /// <summary>Increments the term and records the formats that this build may write. Returns the new term.</summary>
     public static async Task<long> BeginTermAsync(NpgsqlConnection connection, DatabaseOptions database, CancellationToken cancellationToken)
     {
         await using var begin = connection.Command(

@@ -8,8 +8,8 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
 /// <summary>
-/// The API's port of a process that stands by: its connections are carried to the process that runs the peer, and wait while there is none. The port itself
-/// goes to the API's own server when this process takes the peer over, and is open all the time.
+/// Listens on a follower's API port and forwards connections to the leader. Connections wait while there is no leader. When this process becomes the leader,
+/// the socket is handed to its own API server, so the port stays open throughout.
 /// </summary>
 public sealed class ApiForwarder : IAsyncDisposable
 {
@@ -28,11 +28,11 @@ public sealed class ApiForwarder : IAsyncDisposable
     private volatile IPEndPoint? _own;
     private bool _isHandedOver;
 
-    /// <summary>Takes connections from now on.</summary>
-    /// <param name="socket">Bound to the API's port; belongs to this until <see cref="HandOverAsync"/>.</param>
-    /// <param name="status">Where the process that runs the peer is.</param>
-    /// <param name="dataDirectory">Has the certificate by which the processes of a peer know each other.</param>
-    /// <param name="time">The clock.</param>
+    /// <summary>Creates the forwarder and starts accepting connections.</summary>
+    /// <param name="socket">A socket bound to the API port. The forwarder owns it until <see cref="HandOverAsync"/> is called.</param>
+    /// <param name="status">The process status, which provides the leader's address.</param>
+    /// <param name="dataDirectory">The data directory that contains the cluster certificate.</param>
+    /// <param name="time">The time provider.</param>
     public ApiForwarder(Socket socket, ProcessStatus status, string dataDirectory, TimeProvider time)
     {
         (_socket, _status, _time) = (socket, status, time);
@@ -42,8 +42,8 @@ public sealed class ApiForwarder : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gives the port to this process's own API, whose server must take connections next: new ones queue until then, and those that wait here are carried to
-    /// it.
+    /// Stops accepting and returns the socket for this process's own API server, which must start accepting next. New connections queue until then, and
+    /// connections already waiting here are forwarded to that server.
     /// </summary>
     public async Task<Socket> HandOverAsync()
     {
@@ -54,10 +54,10 @@ public sealed class ApiForwarder : IAsyncDisposable
         return _socket;
     }
 
-    /// <summary>From now on connections are carried to this process's own API.</summary>
+    /// <summary>Forwards all further connections to this process's own API.</summary>
     public void CarryTo(IPEndPoint api) => _own = api;
 
-    /// <summary>Ends the connections that came here.</summary>
+    /// <summary>Stops accepting and closes all forwarded connections.</summary>
     public async ValueTask DisposeAsync()
     {
         await _handingOver.CancelAsync().ConfigureAwait(false);
@@ -85,7 +85,7 @@ public sealed class ApiForwarder : IAsyncDisposable
             }
             catch (SocketException)
             {
-                // Who came has gone, or there are no more sockets for a moment.
+                // The client disconnected, or the system is temporarily out of sockets.
                 _places.Release();
                 await Task.Delay(Pause, _time, _handingOver.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -112,13 +112,13 @@ public sealed class ApiForwarder : IAsyncDisposable
             await using var reached = server;
             using var over = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
 
-            // A process that hangs keeps its connections, while another one runs the peer.
+            // A hung leader keeps its connections open even after another process has become the leader.
             await using var moved = _time.CreateTimer(_ => EndIfMoved(place, over), null, Look, Look);
             await ForwardedConnection.CarryAsync(caller, server, over.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {
-            // Who called has gone, or this process ends.
+            // The client disconnected, or this process is stopping.
         }
         finally
         {
@@ -135,7 +135,8 @@ public sealed class ApiForwarder : IAsyncDisposable
     }
 
     /// <summary>
-    /// Connects to whoever runs the peer, as soon as somebody does. Returns where that is, null for this process; or, without a connection, why there is none.
+    /// Connects to the leader's API, waiting for a leader if necessary. Returns the stream and the leader's address, which is null if this process is the
+    /// leader. On failure, returns a null stream and the reason, which is null if there is no leader.
     /// </summary>
     private async Task<(Stream? Server, string? Place)> ReachAsync(Socket caller)
     {
@@ -159,7 +160,7 @@ public sealed class ApiForwarder : IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)
             {
-                reason = e is OperationCanceledException ? $"{address} does not answer" : e.Message;
+                reason = e is OperationCanceledException ? $"{address} is not responding" : e.Message;
             }
 
             _closing.Token.ThrowIfCancellationRequested();
@@ -172,7 +173,7 @@ public sealed class ApiForwarder : IAsyncDisposable
         }
     }
 
-    /// <summary>Connects to the process that runs the peer when it is this caller's turn; null when none does by then.</summary>
+    /// <summary>Waits for a free connection slot, then connects to the leader. Returns a null stream if no other process is the leader by then.</summary>
     private async Task<(Stream? Server, string? Place)> OpenAsync(CancellationToken cancellationToken)
     {
         await _opening.WaitAsync(cancellationToken).ConfigureAwait(false);

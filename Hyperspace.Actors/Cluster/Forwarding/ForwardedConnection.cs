@@ -7,20 +7,20 @@ using Hyperspace.Actors.Cluster.Transport;
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
 /// <summary>
-/// A connection to the local API of the process that runs the peer, made at one that stands by. It has a TLS connection of its own between the two, which the
-/// protocol (ALPN) tells from those for tools. One byte says that the API is there; all that follows is the caller's and the API's own.
+/// Forwards a client's API connection from a follower to the leader. Each forwarded connection uses its own TLS connection, which ALPN distinguishes from tool
+/// connections. The leader sends one byte to confirm that its API is available, and all further bytes are relayed unchanged.
 /// </summary>
 internal static class ForwardedConnection
 {
-    /// <summary>Names it in the handshake.</summary>
+    /// <summary>The ALPN protocol id for forwarded API connections.</summary>
     public static readonly SslApplicationProtocol Protocol = new("hyperspace-api/1");
 
     private static readonly byte[] Reached = [1];
 
-    /// <summary>Connects to the API; when this returns, it has taken the connection.</summary>
-    /// <param name="address">Where the process that runs the peer listens for others.</param>
-    /// <param name="certificate">The peer's.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <summary>Connects to the leader's API. Returns after the API has accepted the connection.</summary>
+    /// <param name="address">The address on which the leader listens for followers.</param>
+    /// <param name="certificate">The peer's cluster certificate.</param>
+    /// <param name="cancellationToken">Cancels the connection attempt.</param>
     /// <inheritdoc cref="ClusterConnection.OpenAsync" path="/exception"/>
     public static async Task<SslStream> OpenAsync(string address, X509Certificate2 certificate, CancellationToken cancellationToken)
     {
@@ -29,7 +29,7 @@ internal static class ForwardedConnection
         {
             if (tls.NegotiatedApplicationProtocol != Protocol)
             {
-                throw new IOException("It is of an older version, which serves its API on its own machine only.");
+                throw new IOException("The leader runs an older version that does not support API forwarding.");
             }
 
             await tls.ReadExactlyAsync(new byte[Reached.Length], cancellationToken).ConfigureAwait(false);
@@ -42,10 +42,10 @@ internal static class ForwardedConnection
         }
     }
 
-    /// <summary>Gives a connection that another process made to the API of this one.</summary>
-    /// <param name="caller">The connection, after its handshake.</param>
-    /// <param name="api">Where the API is; null: there is none, and the caller tries again.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Relays a connection from a follower to this process's API.</summary>
+    /// <param name="caller">The follower's connection, after the TLS handshake.</param>
+    /// <param name="api">The endpoint of the local API, or null if it is unavailable, in which case the follower retries.</param>
+    /// <param name="cancellationToken">Closes the connection.</param>
     public static async Task ServeAsync(SslStream caller, IPEndPoint? api, CancellationToken cancellationToken)
     {
         if (api is null)
@@ -61,12 +61,12 @@ internal static class ForwardedConnection
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {
-            // This process ends, or the other one has. The caller sees that its connection is over.
+            // This process or the follower is stopping. The client sees its connection close.
         }
     }
 
-    /// <summary>Connects to an API of this machine.</summary>
-    /// <exception cref="SocketException">There is none.</exception>
+    /// <summary>Connects to an API on this machine.</summary>
+    /// <exception cref="SocketException">No server is listening on the endpoint.</exception>
     public static async Task<NetworkStream> ConnectAsync(IPEndPoint api, CancellationToken cancellationToken)
     {
         var socket = new Socket(api.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -83,8 +83,8 @@ internal static class ForwardedConnection
     }
 
     /// <summary>
-    /// Carries what a caller and a server say, until the server has ended or one of the connections breaks. Nothing is read before what came before it was
-    /// taken, so a slow reader holds up its sender.
+    /// Relays bytes in both directions until the server closes its side or either connection fails. Each buffer is written before the next is read, so a slow
+    /// reader applies backpressure to the sender.
     /// </summary>
     public static async Task CarryAsync(Stream caller, Stream server, CancellationToken cancellationToken)
     {
@@ -103,13 +103,13 @@ internal static class ForwardedConnection
             }
             catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
             {
-                // What is left of a broken connection is of no use to the other side.
+                // One connection failed, so abort the other direction too.
                 await over.CancelAsync().ConfigureAwait(false);
             }
         }
     }
 
-    /// <summary>Says that nothing more comes; the other direction goes on.</summary>
+    /// <summary>Closes the sending side of a stream and leaves the receiving side open.</summary>
     private static async Task EndAsync(Stream stream)
     {
         if (stream is SslStream tls)

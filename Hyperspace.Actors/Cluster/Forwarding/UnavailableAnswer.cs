@@ -5,13 +5,16 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
-/// <summary>What a process that stands by says itself to who calls the API: that nobody runs the peer.</summary>
+/// <summary>The HTTP 503 response that a follower sends to API clients when no leader is available.</summary>
 internal static class UnavailableAnswer
 {
     private const int RetrySeconds = 5;
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(2);
 
-    /// <summary>Whether a caller asks how the peer does, as load balancers do: it is answered at once.</summary>
+    /// <summary>
+    /// Returns whether the client sent a health probe (<c>/readyz</c> or <c>/healthz</c>), as load balancers do. Probes get a response without waiting for a
+    /// leader.
+    /// </summary>
     public static bool IsForProbe(Socket caller)
     {
         if (caller.Available == 0)
@@ -25,19 +28,19 @@ internal static class UnavailableAnswer
         return path.StartsWith("/readyz"u8) || path.StartsWith("/healthz"u8);
     }
 
-    /// <summary>Answers 503 and ends the connection.</summary>
-    /// <param name="caller">The connection.</param>
-    /// <param name="reason">Why the peer can't be reached, as a sentence; null: nobody runs it.</param>
-    /// <param name="cancellationToken">Ends it at once.</param>
+    /// <summary>Sends an HTTP 503 response and shuts down the connection.</summary>
+    /// <param name="caller">The client's connection.</param>
+    /// <param name="reason">The reason why the leader is unreachable, or null if there is no leader.</param>
+    /// <param name="cancellationToken">Aborts the response.</param>
     public static async Task SendAsync(NetworkStream caller, string? reason, CancellationToken cancellationToken)
     {
         var sentence = reason is null
-            ? "No process runs this peer now. "
-            : $"The process that runs this peer can't be reached from here: {reason.TrimEnd('.')}. ";
+            ? "This peer currently has no leader process. "
+            : $"This peer's leader process is unreachable: {reason.TrimEnd('.')}. ";
         var body = new JsonObject
         {
             ["status"] = "standing by",
-            ["error"] = $"{sentence}Try again in {RetrySeconds} s; 'hyperspace cluster status' lists the processes.",
+            ["error"] = $"{sentence}Retry in {RetrySeconds} s, or run 'hyperspace cluster status' to list the processes.",
         }.ToJsonString();
         var head = string.Create(
             CultureInfo.InvariantCulture,
@@ -49,7 +52,7 @@ internal static class UnavailableAnswer
         await caller.WriteAsync(Encoding.UTF8.GetBytes(head + body), limit.Token).ConfigureAwait(false);
         caller.Socket.Shutdown(SocketShutdown.Send);
 
-        // A connection that is closed before all was read is reset, and its answer lost.
+        // Drain the request. Closing a connection with unread data resets it, and the client would lose the response.
         await caller.CopyToAsync(Stream.Null, ForwardingLimits.BufferBytes, limit.Token).ConfigureAwait(false);
     }
 }

@@ -7,19 +7,19 @@ using Akka.Remote;
 namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
-/// Takes a process for unreachable when its heartbeats stay out, and at once when its connection broke. Akka removes a member that is down only when it is
-/// unreachable, too, and until then nobody gets its shards.
+/// A failure detector that marks a process unreachable when its heartbeats time out, and immediately when its connection is lost. Akka removes a downed member
+/// only after it is also unreachable, and its shards are not reallocated until then.
 /// </summary>
 internal sealed class ConnectionFailureDetector(Config config, EventStream events) : DeadlineFailureDetector(config, events)
 {
-    // Akka tells the detector of an address nothing but heartbeats.
+    // Akka's per-address detector receives only heartbeats, so this flag marks a heartbeat as a report of a lost connection.
     [ThreadStatic]
     private static bool _isReporting;
     private volatile bool _isBroken;
 
     public override bool IsAvailable => !_isBroken && base.IsAvailable;
 
-    /// <summary>The connection to a member broke; it counts until the member's next heartbeat.</summary>
+    /// <summary>Reports that the connection to a member was lost. The member is unreachable until its next heartbeat.</summary>
     public static void ReportBroken(Akka.Cluster.Cluster cluster, Address member)
     {
         _isReporting = true;

@@ -9,36 +9,36 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
-/// Decides who is in the cluster, in the place of a split-brain resolver: the side of the gateway goes on, since the database has chosen it. The gateway
-/// removes a member that is silent or whose connection broke, and a member that loses the gateway removes itself. So no message between the two is lost unless
-/// the member is removed.
+/// Manages cluster membership in place of a split-brain resolver. The gateway's side of a partition survives, because the database elected the gateway. The
+/// gateway downs members that are unresponsive or disconnected, and a member that loses the gateway downs itself. As a result, a message between the two is
+/// lost only if the member is removed.
 /// </summary>
 internal sealed class MembersActor : HandlerActor, IWithTimers
 {
-    /// <summary>Its name below <c>/user</c>, in every process.</summary>
+    /// <summary>The actor's name under <c>/user</c> in every process.</summary>
     public const string Name = "members";
 
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(1);
 
-    // Regions hear of a removal as this actor does, and must have forgotten the member's shards before anybody asks again.
+    // Regions learn of a removal at the same time as this actor. They must discard the member's shard locations before any request is retried.
     private static readonly TimeSpan UntilRegionsKnow = TimeSpan.FromMilliseconds(500);
     private readonly Akka.Cluster.Cluster _akka = Akka.Cluster.Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly PeerCluster _cluster;
 
-    // Akka's view of the members follows a moment later.
+    // Tracked here because Akka's member state is updated with a delay.
     private readonly HashSet<Address> _downed = [];
     private bool _isEnding;
 
     public MembersActor(PeerCluster cluster)
     {
         _cluster = cluster;
-        Receive<ClusterEvent.UnreachableMember>(silent => Lost(silent.Member.Address, "does not answer"));
+        Receive<ClusterEvent.UnreachableMember>(silent => Lost(silent.Member.Address, "is not responding"));
         Receive<DisassociatedEvent>(broken => OnBroken(broken.RemoteAddress));
         Receive<ClusterEvent.MemberUp>(up => OnUp(up.Member.Address));
         Receive<ClusterEvent.MemberRemoved>(OnRemoved);
 
-        // Its regions have stopped by then, and may have had a last message.
+        // The member's regions have stopped by now, so a last message sent to them may have been lost.
         Receive<ClusterEvent.MemberLeft>(_ => _cluster.Removed());
         Receive<RemovalKnown>(_ => _cluster.Removed());
         Receive<End>(_ =>
@@ -49,10 +49,13 @@ internal sealed class MembersActor : HandlerActor, IWithTimers
         Receive<ClusterEvent.IClusterDomainEvent>(_ => { });
     }
 
-    /// <summary>The gateway's term ends: entities write what they have, and the process is in the cluster no more. Answered with <see cref="Ended"/>.</summary>
+    /// <summary>
+    /// Shuts down the cluster at the end of the gateway's term. Entities flush their pending events, and the process leaves the cluster. The reply is
+    /// <see cref="Ended"/>.
+    /// </summary>
     public sealed record End : IInternalMessage;
 
-    /// <summary>The entities have stopped.</summary>
+    /// <summary>The reply to <see cref="End"/>, sent after the entities have stopped.</summary>
     public sealed record Ended : IInternalMessage;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -68,7 +71,7 @@ internal sealed class MembersActor : HandlerActor, IWithTimers
 
     private void OnBroken(Address process)
     {
-        Lost(process, "is not connected any more");
+        Lost(process, "disconnected");
         if (_cluster.IsGateway && _akka.State.Members.Any(member => member.Address == process))
         {
             ConnectionFailureDetector.ReportBroken(_akka, process);
@@ -85,14 +88,14 @@ internal sealed class MembersActor : HandlerActor, IWithTimers
         if (process == _cluster.GatewayAddress)
         {
             _isEnding = true;
-            _log.Warning("The process that runs the peer {0}; this one shares its work no more", why);
+            _log.Warning("The leader process {0}; this process is leaving the cluster", why);
             _akka.Down(_akka.SelfAddress);
         }
         else if (_cluster.IsGateway && Others.Contains(process) && _downed.Add(process))
         {
             if (_akka.State.Members.Any(member => member.Address == process && member.Status == MemberStatus.Up))
             {
-                _log.Warning("The process at {0} {1}; the others take over its shards", process.HostPort(), why);
+                _log.Warning("Cluster member {0} {1}; its shards are moving to the remaining processes", process.HostPort(), why);
             }
 
             _akka.Down(process);
@@ -101,15 +104,15 @@ internal sealed class MembersActor : HandlerActor, IWithTimers
 
     private void OnUp(Address process)
     {
-        // A process that comes back at its address is another member.
+        // A process that rejoins at the same address is a new member.
         _downed.Remove(process);
         if (_cluster.IsGateway && process != _akka.SelfAddress)
         {
-            _log.Info("The process at {0} shares the work", process.HostPort());
+            _log.Info("Cluster member {0} joined", process.HostPort());
         }
         else if (!_cluster.IsGateway && process == _akka.SelfAddress)
         {
-            _log.Info("This process shares the work, at {0}", process.HostPort());
+            _log.Info("This process joined the cluster as member {0}", process.HostPort());
         }
     }
 
@@ -117,7 +120,7 @@ internal sealed class MembersActor : HandlerActor, IWithTimers
     {
         if (_cluster.IsGateway && !_isEnding && removed.Member.Address != _akka.SelfAddress)
         {
-            _log.Info("The process at {0} shares the work no more", removed.Member.Address.HostPort());
+            _log.Info("Cluster member {0} was removed", removed.Member.Address.HostPort());
         }
 
         _downed.Remove(removed.Member.Address);
@@ -125,7 +128,9 @@ internal sealed class MembersActor : HandlerActor, IWithTimers
         Timers.StartSingleTimer(removed.Member.UniqueAddress, new RemovalKnown(), UntilRegionsKnow);
     }
 
-    /// <summary>Who does not answer in time loses what was not written, as when it is killed.</summary>
+    /// <summary>
+    /// Stops the entities in all processes and leaves the cluster. A process that does not respond in time loses its unwritten events, as if it were killed.
+    /// </summary>
     private async Task EndAsync(ActorSystem system, IReadOnlyList<Address> members)
     {
         Task[] others = [.. members.Select(member => system.ActorSelection(new RootActorPath(member) / "user" / Name).Ask(new End(), EndTimeout))];

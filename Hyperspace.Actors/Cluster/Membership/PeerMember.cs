@@ -5,31 +5,36 @@ using Npgsql;
 
 namespace Hyperspace.Actors.Cluster.Membership;
 
-/// <summary>A process that runs a peer, or stands by to.</summary>
-/// <param name="Host">Its machine.</param>
-/// <param name="ProcessId">Its number there.</param>
-/// <param name="IsActive">Whether it runs the peer; the others stand by.</param>
-/// <param name="Since">When it started, or took over.</param>
-/// <param name="Silence">How long ago it showed itself; it does twice a second.</param>
+/// <summary>Information about a leader or follower process of a peer.</summary>
+/// <param name="Host">The name of the machine that the process runs on.</param>
+/// <param name="ProcessId">The operating system's id of the process.</param>
+/// <param name="IsActive">Whether the process is the leader.</param>
+/// <param name="Since">The time at which the process started or became the leader.</param>
+/// <param name="Silence">The time since the process's last heartbeat. Heartbeats are sent twice a second.</param>
 public sealed record PeerMember(string Host, int ProcessId, bool IsActive, DateTimeOffset Since, TimeSpan Silence)
 {
-    /// <summary>Calls of MCP servers' tools that ran there when it showed itself last.</summary>
+    /// <summary>The number of MCP tool calls that were running in the process at its last heartbeat.</summary>
     public int Calls { get; init; }
 
-    /// <summary>Whether it shares the work of the one that runs the peer, as a member of its cluster.</summary>
+    /// <summary>Whether the process is a member of the leader's cluster and shares its work.</summary>
     public bool IsMember { get; init; }
 
     /// <inheritdoc cref="ProcessStatus.Served"/>
     public long Served { get; init; }
 
-    /// <summary>Where it takes connections of the others, which then have its API, too; null: nowhere, as while it stands by.</summary>
+    /// <summary>
+    /// The address on which the process accepts connections from followers, including forwarded API requests. Null if it accepts none, as is the case for a
+    /// follower.
+    /// </summary>
     public string? Address { get; init; }
 
-    /// <summary>Whether it has not shown itself for so long that it must be gone, or hang.</summary>
+    /// <summary>Whether the last heartbeat is so old that the process has presumably crashed or hung.</summary>
     public bool IsSilent => Silence > TimeSpan.FromSeconds(5);
 
-    /// <summary>The processes of the peer of a database, the active one first; none when no peer was ever started on it.</summary>
-    /// <exception cref="DatabaseException">The database can't be used.</exception>
+    /// <summary>
+    /// Lists the processes of the peer that uses a database, leader first. Returns an empty list if no peer has ever been started on the database.
+    /// </summary>
+    /// <exception cref="DatabaseException">The database cannot be used.</exception>
     public static async Task<IReadOnlyList<PeerMember>> ReadAsync(DatabaseUrl url, CancellationToken cancellationToken)
     {
         try

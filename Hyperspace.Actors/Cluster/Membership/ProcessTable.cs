@@ -4,10 +4,13 @@ using Npgsql;
 
 namespace Hyperspace.Actors.Cluster.Membership;
 
-/// <summary>The processes of a peer, as each of them shows itself. Who runs the peer, the lock decides, not this.</summary>
+/// <summary>
+/// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by <see cref="PeerLock"/>, not
+/// by this table.
+/// </summary>
 internal static class ProcessTable
 {
-    /// <summary>Shows that a process is there, reads where the active one is, and removes those that have not shown themselves for a minute.</summary>
+    /// <summary>Records a heartbeat for a process, reads the leader's addresses, and removes processes that have sent no heartbeat for a minute.</summary>
     public static async Task ShowAsync(NpgsqlConnection connection, Guid process, bool isActive, ProcessStatus status, CancellationToken cancellationToken)
     {
         var gateway = isActive ? status.Gateway : null;
@@ -43,7 +46,8 @@ internal static class ProcessTable
     }
 
     /// <summary>
-    /// Ends the connection of a process that has the lock and has not shown itself for so long: it hangs, and its machine keeps the connection up.
+    /// Terminates the database connection of a leader that holds the lock but has sent no heartbeat within the timeout. The machine of a hung process keeps the
+    /// connection open, so the lock would otherwise never be released.
     /// </summary>
     public static async Task EndSilentAsync(NpgsqlConnection connection, TimeSpan silence, CancellationToken cancellationToken)
     {
@@ -57,7 +61,7 @@ internal static class ProcessTable
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Ends the connections that are in the midst of a write of an earlier term.</summary>
+    /// <summary>Terminates the database connections that are in the middle of a write from an earlier term.</summary>
     public static async Task EndWritersAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var command = connection.Command(
@@ -71,10 +75,13 @@ internal static class ProcessTable
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Ends the connections of members that have stopped in the midst of a write for so long: readers and other writers would wait for them.</summary>
+    /// <summary>
+    /// Terminates the database connections of members that have been stalled in a write for longer than the timeout, because they would block readers and other
+    /// writers.
+    /// </summary>
     public static async Task EndStalledMembersAsync(NpgsqlConnection connection, TimeSpan silence, CancellationToken cancellationToken)
     {
-        // The function, since the view's joins would be planned at each look.
+        // Call the function directly, because the joins of the pg_stat_activity view would be planned on every heartbeat.
         await using var command = connection.Command(
             """
             SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL)
@@ -87,17 +94,17 @@ internal static class ProcessTable
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Removes a process that ends.</summary>
+    /// <summary>Removes the entry of a process that is stopping.</summary>
     public static async Task LeaveAsync(NpgsqlConnection connection, Guid process)
     {
         await using var command = connection.Command("DELETE FROM hyperspace.processes WHERE id = $1", process);
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);
     }
 
-    /// <summary>All of them, the active one first.</summary>
+    /// <summary>Lists all processes, leader first.</summary>
     public static async Task<IReadOnlyList<PeerMember>> ReadAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
-        // By way of JSON, since the table has no such columns while only older builds use it.
+        // Read the newer columns through JSON, because they do not exist while only older builds use the database.
         await using var command = connection.Command(
             """
             SELECT host, process_id, is_active, since, now() - seen, coalesce((to_jsonb(p) ->> 'calls')::integer, 0), to_jsonb(p) ->> 'address',

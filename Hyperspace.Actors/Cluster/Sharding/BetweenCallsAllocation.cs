@@ -4,7 +4,7 @@ using Akka.Cluster.Sharding;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
-/// <summary>Gives all processes as many shards, as Akka does; but of those that it would move, only those move that no call is under way in.</summary>
+/// <summary>Balances shards evenly across processes like Akka's default strategy, but moves only shards that have no in-flight calls.</summary>
 internal sealed class BetweenCallsAllocation(ShardUse use) : IActorSystemDependentAllocationStrategy
 {
     private const int MostAtOnce = 10;

@@ -3,60 +3,67 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
-/// <summary>What <see cref="OutboundCalls"/> tell the process that serves a call. Whoever gets one hands it to <see cref="InboundCalls"/>.</summary>
+/// <summary>
+/// A command from <see cref="OutboundCalls"/> to the process that serves a call. The receiving actor passes it to <see cref="InboundCalls"/>.
+/// </summary>
 internal interface ICallCommand : IInternalMessage
 {
-    /// <summary>The entity whose process serves the call; empty for the gateway.</summary>
+    /// <summary>The id of the entity whose process serves the call, or an empty string for the gateway.</summary>
     string EntityId { get; }
 }
 
-/// <summary>Commands of calls between processes. A call is known by its sender and its number.</summary>
+/// <summary>The commands for calls between the processes of a peer. A call is identified by its sender and its call id.</summary>
 internal static class CallCommands
 {
-    /// <summary>Answered with any number of <see cref="CallEvents.Answered"/>, and then one other event.</summary>
+    /// <summary>Starts a call. The replies are any number of <see cref="CallEvents.Answered"/> events followed by one final event.</summary>
     public sealed record Begin(string EntityId, long Call, IInternalMessage Request, string? Traceparent) : ICallCommand;
 
-    /// <summary>Nobody waits for the call any more.</summary>
+    /// <summary>Cancels a call whose caller is no longer waiting for it.</summary>
     public sealed record Cancel(string EntityId, long Call) : ICallCommand;
 
-    /// <summary>Answered with <see cref="CallEvents.Failed"/> when the call is not served where its entity is now.</summary>
+    /// <summary>
+    /// Checks that a call is still running. The reply is <see cref="CallEvents.Failed"/> if the process that now hosts the entity is not serving the call.
+    /// </summary>
     public sealed record Check(string EntityId, long Call) : ICallCommand;
 }
 
-/// <summary>What the process that serves a call tells its caller.</summary>
+/// <summary>An event that the process serving a call sends to the caller.</summary>
 internal interface ICallEvent : IInternalMessage
 {
-    /// <summary>The caller's number of the call.</summary>
+    /// <summary>The id that the caller assigned to the call.</summary>
     long Call { get; }
 }
 
-/// <summary>A part of an answer that may be large. Its handler goes on when it has arrived, so that what it counts for it bounds what is on its way.</summary>
+/// <summary>
+/// A response part that may be large. The handler resumes only after the caller acknowledges a large part, so the handler's own accounting also bounds the data
+/// in transit.
+/// </summary>
 internal interface ILargePart : IInternalMessage
 {
-    /// <summary>Whether this one is.</summary>
+    /// <summary>Whether this part is large and must be acknowledged.</summary>
     bool IsLarge { get; }
 }
 
-/// <summary>Events of calls between processes.</summary>
+/// <summary>The events for calls between the processes of a peer.</summary>
 internal static class CallEvents
 {
-    /// <summary>A part of the answer.</summary>
+    /// <summary>Carries one part of the response.</summary>
     public sealed record Answered(long Call, object Part) : ICallEvent;
 
-    /// <summary>The caller's answer to an <see cref="ILargePart"/>.</summary>
+    /// <summary>The caller's acknowledgment of a large <see cref="ILargePart"/>.</summary>
     public sealed record Received : IInternalMessage;
 
-    /// <summary>All parts were sent.</summary>
+    /// <summary>The call completed and all response parts were sent.</summary>
     public sealed record Ended(long Call) : ICallEvent;
 
-    /// <summary>Nothing was done, since the process leaves: the entity is about to move.</summary>
+    /// <summary>The call was not started because the process is leaving the cluster and the entity is about to move.</summary>
     public sealed record Declined(long Call) : ICallEvent;
 
-    /// <summary>It failed with an <see cref="RpcStatus"/>.</summary>
+    /// <summary>The call failed with an <see cref="RpcStatus"/>.</summary>
     public sealed record Failed(long Call, int Status, string Message) : ICallEvent
     {
-        /// <summary>The process that served it has ended, or has given its entity up.</summary>
+        /// <summary>Creates the failure for a call whose serving process has stopped or no longer hosts the entity.</summary>
         public static Failed Lost(long call) =>
-            new(call, (int)RpcStatus.Unavailable, "The process of the peer that served the call has ended; ask again with the same request id.");
+            new(call, (int)RpcStatus.Unavailable, "The provider's process stopped while serving the call. Retry with the same request id.");
     }
 }

@@ -5,19 +5,19 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Gives a region back what it drops when it hands a shard over. Akka drops what came in that moment to keep messages in order; here each caller waits for
-/// its answer before it sends what depends on it.
+/// Resends the messages that a shard region drops during a shard handoff. Akka drops them to preserve message order. Resending is safe here because each caller
+/// waits for a reply before it sends a dependent message.
 /// </summary>
 internal sealed class DroppedMessagesActor : HandlerActor
 {
-    /// <param name="region">The region of this process.</param>
-    /// <param name="idOf">Has an id for the messages of this region only.</param>
+    /// <param name="region">The shard region in this process.</param>
+    /// <param name="idOf">Returns the entity id for messages of this region, and null for all other messages.</param>
     public DroppedMessagesActor(IActorRef region, Func<object, string?> idOf)
     {
         Receive<DeadLetter>(letter => Resend(letter.Message as Dropped));
         Receive<Dropped>(Resend);
 
-        // Not what is dropped because a buffer is full.
+        // Do not resend messages that were dropped because a buffer was full.
         void Resend(Dropped? dropped)
         {
             if (dropped is not null && dropped.Reason.Contains("handoff", StringComparison.OrdinalIgnoreCase) && idOf(dropped.Message) is not null)

@@ -9,21 +9,21 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Actors of which there is one for each id, and actors of which there is one. They are in the process that runs the peer, but for sharded entities in a
-/// cluster (<see cref="PeerOptions.Cluster"/>).
+/// Extension methods that register entities (one actor per id) and local singletons. Both run in the leader process, except that sharded entities are
+/// distributed across the cluster (<see cref="PeerOptions.Cluster"/>).
 /// </summary>
 internal static class EntityExtensions
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Registers under <typeparamref name="TKey"/> who takes messages for entities. They are not remembered, and none is stopped behind its back:
-    /// an entity asks for <c>Passivate(StopEntity.Instance)</c> by itself when it is safe.
+    /// Registers a region of entities under <typeparamref name="TKey"/>. Entities are not remembered across restarts and are never passivated automatically.
+    /// Each entity requests <c>Passivate(StopEntity.Instance)</c> itself when it is safe to stop.
     /// </summary>
-    /// <param name="builder">The system.</param>
-    /// <param name="name">What the entities are called.</param>
-    /// <param name="make">Makes what makes an entity of its id.</param>
-    /// <param name="idOf">The id of the entity that a message is for; a message without one is dropped.</param>
+    /// <param name="builder">The actor system's configuration builder.</param>
+    /// <param name="name">The name of the region.</param>
+    /// <param name="make">Creates the function that returns the props for an entity id.</param>
+    /// <param name="idOf">Returns the id of the entity that a message is addressed to. Messages without an id are dropped.</param>
     public static AkkaConfigurationBuilder WithEntities<TKey>(
         this AkkaConfigurationBuilder builder,
         string name,
@@ -32,8 +32,9 @@ internal static class EntityExtensions
     ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(Keep(system, name, make(system, registry, resolver), idOf)));
 
     /// <summary>
-    /// As <see cref="WithEntities"/>, for entities that need nothing but their journal and messages. In a cluster they are spread over all processes, and what
-    /// they are told and what they answer must be of <see cref="KnownTypes"/>; no message may have an id in two regions.
+    /// Registers a region like <see cref="WithEntities"/>, for entities that depend only on their journal and their messages. In a cluster the entities are
+    /// sharded across all processes, so their commands and replies must be <see cref="KnownTypes"/>. A message must not have an entity id in more than one
+    /// region.
     /// </summary>
     public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
         this AkkaConfigurationBuilder builder,
@@ -51,14 +52,14 @@ internal static class EntityExtensions
             }
         );
 
-    /// <summary>Registers under <typeparamref name="TKey"/> the only actor of its kind.</summary>
+    /// <summary>Starts a single actor in this process and registers it under <typeparamref name="TKey"/>.</summary>
     public static AkkaConfigurationBuilder WithOnly<TKey>(
         this AkkaConfigurationBuilder builder,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Props> make
     ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(Keep(system, name, make(system, registry, resolver))));
 
-    /// <summary>The ids of messages of one type; others have none.</summary>
+    /// <summary>Creates an entity id extractor that returns the id for messages of one type and null for all other messages.</summary>
     public static Func<object, string?> IdOf<TMessage>(Func<TMessage, string> id)
         where TMessage : class => message => message is TMessage known ? id(known) : null;
 

@@ -5,14 +5,14 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
-/// <summary>Questions to actors that may be sessions or channels in another process.</summary>
+/// <summary>Extension methods that send requests to sessions and channels, which may run in another process.</summary>
 public static class EntityQuestions
 {
     /// <summary>
-    /// Asks an actor of this process. In a cluster, a command that does the same when it comes twice is told again whenever a member has been removed
-    /// meanwhile; a paying channel stays in its process while it carries out any other.
+    /// Sends a command to a local actor or region and waits for the reply. In a cluster, an idempotent command is resent each time a member is removed. For
+    /// other commands to a payer channel, the channel is pinned to its process until it replies.
     /// </summary>
-    /// <exception cref="AskTimeoutException">No answer came in time.</exception>
+    /// <exception cref="AskTimeoutException">No reply arrived within the timeout.</exception>
     public static Task<object> AskEntityAsync(this IActorRef actor, object command, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         (actor is ActorRefWithCell local ? PeerCluster.Of(local.Underlying.System) : null) switch
         {

@@ -5,26 +5,26 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
-/// <summary>What members ask of the gateway.</summary>
+/// <summary>The commands that members send to the gateway.</summary>
 internal static class GatewayCommands
 {
-    /// <summary>Answered with the <see cref="ActorIdentity"/> of the actor of one of <see cref="ActorKeys"/>, named as its class.</summary>
+    /// <summary>Looks up an actor by the name of its <see cref="ActorKeys"/> class. The reply is an <see cref="ActorIdentity"/>.</summary>
     public sealed record FindActor(string Key) : IInternalMessage;
 
-    /// <summary>Answered with <see cref="CallsEnded"/>.</summary>
+    /// <summary>Asks which of the given reservations no longer have a running call. The reply is <see cref="CallsEnded"/>.</summary>
     public sealed record FindEndedCalls(IReadOnlyList<string> ReservationIds) : IInternalMessage;
 
-    /// <summary>What has happened at a member; see <see cref="Reports"/>.</summary>
+    /// <summary>A batch of events from a member. See <see cref="Reports"/>.</summary>
     public sealed record Report(object[] Events) : IInternalMessage;
 }
 
-/// <summary>Those of the reservations that were asked for whose calls do not run at the gateway.</summary>
+/// <summary>The requested reservations that have no call running on the gateway.</summary>
 internal sealed record CallsEnded(IReadOnlyList<string> ReservationIds) : IInternalMessage, INotInfluenceReceiveTimeout;
 
-/// <summary>Where members reach the gateway: its actors, of which the peer has one each, and the calls that only it can serve.</summary>
+/// <summary>The members' entry point to the gateway. Resolves the peer's singleton actors and accepts the calls that only the gateway can serve.</summary>
 internal sealed class GatewayActor : HandlerActor
 {
-    /// <summary>Its name below <c>/user</c>.</summary>
+    /// <summary>The actor's name under <c>/user</c>.</summary>
     public const string Name = "gateway";
 
     public GatewayActor(PeerCluster cluster, IReadOnlyActorRegistry registry)

@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// The <see cref="OutboundCalls"/> of other processes that this one serves. They are the process's: an entity only hands them over, so that they run where it
-/// is. Safe for concurrent use.
+/// Serves the <see cref="OutboundCalls"/> of other processes. A call belongs to the process, not to an entity: the entity only forwards the call so that it
+/// runs in the entity's process. This type is thread-safe.
 /// </summary>
 internal sealed class InboundCalls(TimeProvider time)
 {
@@ -20,14 +20,14 @@ internal sealed class InboundCalls(TimeProvider time)
     private readonly ConcurrentDictionary<(IActorRef Caller, long Call), CancellationTokenSource> _running = new();
     private readonly CallsUnderway _underway = new();
 
-    /// <summary>Told of a handler that threw anything but an <see cref="RpcException"/>, which none should.</summary>
+    /// <summary>The logger for unexpected handler exceptions. Handlers should throw only <see cref="RpcException"/>.</summary>
     public ILoggingAdapter Log { get; set; } = NoLogger.Instance;
 
-    /// <summary>Serves requests of a type: <paramref name="handler"/> yields the parts of the answer.</summary>
+    /// <summary>Registers the handler for a request type. <paramref name="handler"/> yields the parts of the response.</summary>
     public void Handle<TRequest>(Func<TRequest, CancellationToken, IAsyncEnumerable<object>> handler)
         where TRequest : IInternalMessage => _handlers[typeof(TRequest)] = (request, stop) => handler((TRequest)request, stop);
 
-    /// <summary>As above, for an answer of one part; null: of none.</summary>
+    /// <summary>Registers the handler for a request type whose response has a single part. The handler returns null to send no part.</summary>
     public void HandleOnce<TRequest>(Func<TRequest, CancellationToken, Task<object?>> handler)
         where TRequest : IInternalMessage
     {
@@ -42,7 +42,7 @@ internal sealed class InboundCalls(TimeProvider time)
         }
     }
 
-    /// <summary>Carries a command out; it does not wait for the call.</summary>
+    /// <summary>Executes a call command without waiting for the call to complete.</summary>
     public void Receive(ICallCommand command, IActorRef caller)
     {
         switch (command)
@@ -63,7 +63,7 @@ internal sealed class InboundCalls(TimeProvider time)
         }
     }
 
-    /// <summary>Cancels the calls of a process that is gone.</summary>
+    /// <summary>Cancels all calls from a process that has left the cluster.</summary>
     public void CancelOf(Address process)
     {
         foreach (var (_, stop) in _running.Where(call => call.Key.Caller.Path.Address == process))
@@ -72,7 +72,9 @@ internal sealed class InboundCalls(TimeProvider time)
         }
     }
 
-    /// <summary>Declines further calls, gives those that run a moment to end unless nobody waits for them, and then breaks them off.</summary>
+    /// <summary>
+    /// Declines new calls and cancels the running calls. If <paramref name="isWaitedFor"/> is true, running calls first get a short time to complete.
+    /// </summary>
     public async Task StopAsync(bool isWaitedFor)
     {
         await _underway.StopAsync(isWaitedFor ? LastMoment : TimeSpan.Zero, time).ConfigureAwait(false);
@@ -90,7 +92,7 @@ internal sealed class InboundCalls(TimeProvider time)
                 stop.ThrowIfCancellationRequested();
                 if (part is ILargePart { IsLarge: true })
                 {
-                    // Whoever has not got it by then is about to be removed.
+                    // A caller that does not acknowledge within this timeout is about to be removed from the cluster.
                     await ((Task)caller.Ask(new CallEvents.Answered(begin.Call, part), ClusterLimits.Silence)).ConfigureAwait(
                         ConfigureAwaitOptions.SuppressThrowing
                     );
@@ -111,11 +113,11 @@ internal sealed class InboundCalls(TimeProvider time)
         }
         catch (Exception e)
         {
-            Log.Error(e, "A call of another process failed in a way that is a defect: {0}", begin.Request.GetType().Name);
-            last = new CallEvents.Failed(begin.Call, (int)RpcStatus.Internal, "The call failed in a way that is a defect of the peer.");
+            Log.Error(e, "Unexpected exception while serving a {0} call from another process", begin.Request.GetType().Name);
+            last = new CallEvents.Failed(begin.Call, (int)RpcStatus.Internal, "The call failed because of an internal error in the peer.");
         }
 
-        // First the end, so that no check is answered before it.
+        // Send the final event before removing the call, so that a concurrent check cannot report it as lost first.
         caller.Tell(last, ActorRefs.NoSender);
         _running.TryRemove((caller, begin.Call), out _);
         counted.Dispose();

@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Calls to another process of this peer: to the one that has an entity, or to the gateway. They may last long and be cancelled, and fail when that process
-/// ends. An answer has a few parts at most. Safe for concurrent use.
+/// Makes calls to another process of this peer: either the process that hosts an entity or the gateway. Calls may be long-running, can be canceled, and fail if
+/// the target process stops. A response has at most a few parts. This type is thread-safe.
 /// </summary>
 internal sealed class OutboundCalls(TimeProvider time)
 {
@@ -22,15 +22,15 @@ internal sealed class OutboundCalls(TimeProvider time)
     private long _last;
     private volatile bool _isStopped;
 
-    /// <summary>Starts the actor that takes the answers.</summary>
+    /// <summary>Starts the actor that receives the responses.</summary>
     public void Start(ActorSystem system) => _replies = system.ActorOf(ActorProps.Of(() => new RepliesActor(this)), "outbound-calls");
 
-    /// <summary>Calls, and yields the parts of the answer.</summary>
-    /// <param name="target">A region, or the gateway's actor.</param>
-    /// <param name="entityId">The entity of that region; empty for the gateway.</param>
-    /// <param name="request">What <see cref="InboundCalls.Handle"/> was told of there.</param>
-    /// <param name="cancellationToken">Cancels the call there, too; it throws when the call has ended there.</param>
-    /// <exception cref="RpcException">It failed there, or that process has ended.</exception>
+    /// <summary>Makes a call and yields the parts of the response.</summary>
+    /// <param name="target">A shard region or the gateway actor.</param>
+    /// <param name="entityId">The id of the entity in the region, or an empty string for the gateway.</param>
+    /// <param name="request">The request. Its type must be registered with <see cref="InboundCalls.Handle"/> in the target process.</param>
+    /// <param name="cancellationToken">Cancels the call in the target process too. The method throws only after the call has stopped there.</param>
+    /// <exception cref="RpcException">The call failed in the target process, or that process stopped.</exception>
     public async IAsyncEnumerable<object> CallAsync(
         IActorRef target,
         string entityId,
@@ -54,7 +54,8 @@ internal sealed class OutboundCalls(TimeProvider time)
             }
             finally
             {
-                // Who counts calls counts this one until it has ended there: it would be a way to pile up work for nothing.
+                // Wait until the call has stopped remotely, so that concurrency limits keep counting it. Otherwise a caller could pile up work for free by
+                // canceling calls.
                 if (last is null or CallEvents.Answered)
                 {
                     target.Tell(new CallCommands.Cancel(entityId, id), _replies);
@@ -76,7 +77,7 @@ internal sealed class OutboundCalls(TimeProvider time)
         }
     }
 
-    /// <summary>Calls the gateway for an answer of one part, or none.</summary>
+    /// <summary>Calls the gateway and returns the single response part, or null if there is none.</summary>
     /// <inheritdoc cref="CallAsync" path="/exception"/>
     public async Task<object?> AskAsync(IActorRef gateway, IInternalMessage request, CancellationToken cancellationToken)
     {
@@ -111,18 +112,18 @@ internal sealed class OutboundCalls(TimeProvider time)
 
         public Channel<ICallEvent> Events { get; } = Channel.CreateUnbounded<ICallEvent>(new() { SingleReader = true, SingleWriter = true });
 
-        /// <summary>No check may overtake the call.</summary>
+        /// <summary>Whether the call has been sent. A liveness check must not overtake the call.</summary>
         public bool IsSent
         {
             get => _isSent;
             set => _isSent = value;
         }
 
-        /// <summary>Whether it waited at the last look, too; most calls have ended by the next one.</summary>
+        /// <summary>Whether the call was already pending at the previous check interval. Most calls complete sooner and are never checked.</summary>
         public bool IsOld { get; set; }
     }
 
-    /// <summary>Hands answers to their calls, and checks those that take long: a process that ends says nothing.</summary>
+    /// <summary>Routes responses to their calls and polls long-running calls, because a process that stops sends no notification.</summary>
     private sealed class RepliesActor : HandlerActor, IWithTimers
     {
         private readonly OutboundCalls _calls;

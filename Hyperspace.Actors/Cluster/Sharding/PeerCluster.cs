@@ -5,11 +5,11 @@ using Akka.Actor.Setup;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// What a process knows of the Akka cluster that it is in (ADR-0060). The process that runs the peer has founded it and is its gateway; the others are its
-/// members. The cluster ends with the gateway's term. Safe for concurrent use.
+/// A process's view of its Akka cluster (ADR-0060). The leader founds the cluster and is its gateway, and the other processes are members. The cluster shuts
+/// down when the gateway's term ends. This type is thread-safe.
 /// </summary>
-/// <param name="gateway">The gateway's address; null: this process is the gateway.</param>
-/// <param name="time">The clock.</param>
+/// <param name="gateway">The gateway's address, or null if this process is the gateway.</param>
+/// <param name="time">The time provider.</param>
 internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
 {
     private readonly ConcurrentDictionary<string, ShardUse> _regions = new(StringComparer.Ordinal);
@@ -18,36 +18,39 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>Whether this process is the gateway.</summary>
     public bool IsGateway => gateway is null;
 
-    /// <summary>The gateway's address; null at the gateway.</summary>
+    /// <summary>The gateway's address, or null if this process is the gateway.</summary>
     public Address? GatewayAddress => gateway;
 
-    /// <summary>The <see cref="GatewayActor"/>; set before any entity starts.</summary>
+    /// <summary>The <see cref="GatewayActor"/>. It is set before any entity starts.</summary>
     public IActorRef Gateway { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>Takes what a member has to report to the gateway; see <see cref="Reports"/>.</summary>
+    /// <summary>The actor that forwards a member's reports to the gateway. See <see cref="Reports"/>.</summary>
     public IActorRef Reporter { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>Calls that this process makes to others.</summary>
+    /// <summary>The calls that this process makes to other processes.</summary>
     public OutboundCalls Outbound { get; } = new(time);
 
-    /// <summary>Calls that this process serves for others.</summary>
+    /// <summary>The calls that this process serves for other processes.</summary>
     public InboundCalls Inbound { get; } = new(time);
 
-    /// <summary>At the gateway: the ids of reservations whose calls run. A session that has moved asks for them.</summary>
+    /// <summary>The reservation ids of the running calls, tracked on the gateway only. A session queries them after it moves to another process.</summary>
     public ConcurrentDictionary<string, bool> RunningCalls { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Entities of this process that may have events which are not written yet. They are stopped in order before the cluster ends.</summary>
+    /// <summary>The entities in this process that may have unwritten events. They are stopped gracefully before the cluster shuts down.</summary>
     public ConcurrentDictionary<IActorRef, bool> DeferringEntities { get; } = new();
 
-    /// <summary>Ends when the next member has left or been removed, and its shards can be reached elsewhere. What was sent to it may be lost.</summary>
+    /// <summary>
+    /// A task that completes when the next member has left or been removed and its shards are reachable elsewhere. Messages sent to that member may have been
+    /// lost.
+    /// </summary>
     public Task NextRemoval => Volatile.Read(ref _removal).Task;
 
-    /// <summary>That of an actor system; null when its process is the only one that works for the peer.</summary>
+    /// <summary>Returns the cluster of an actor system, or null if the process is not part of a cluster.</summary>
     public static PeerCluster? Of(ActorSystem system) => system.Settings.HasCluster ? system.Settings.Setup.Get<PeerCluster>().Value : null;
 
-    /// <summary>At the gateway: which shards of a region are in use.</summary>
+    /// <summary>Returns the tracker of in-flight calls for a region's shards. Used on the gateway only.</summary>
     public ShardUse UseOf<TKey>() => _regions.GetOrAdd(typeof(TKey).Name, _ => new ShardUse(time));
 
-    /// <summary>Ends <see cref="NextRemoval"/>.</summary>
+    /// <summary>Completes <see cref="NextRemoval"/> and replaces it with a new task.</summary>
     public void Removed() => Interlocked.Exchange(ref _removal, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 }

@@ -7,29 +7,31 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Copies at all members of what an actor of the gateway has: each is a register of Akka.DistributedData that only the gateway writes, always as a whole.
+/// Replicates the state of a gateway actor to all members as read-only copies. Each copy is an Akka.DistributedData register that only the gateway writes,
+/// always in full.
 /// </summary>
 internal static class ReadCopies
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// At the gateway: what takes each new state, as a way to make its copy. Of states that follow each other fast only the last one is copied.
+    /// Creates the gateway's publisher, which accepts a factory for each new copy. Updates in quick succession are coalesced, and only the latest is
+    /// replicated.
     /// </summary>
-    /// <param name="system">The gateway's.</param>
-    /// <param name="name">What is copied.</param>
-    /// <param name="pause">The least time between two copies.</param>
+    /// <param name="system">The gateway's actor system.</param>
+    /// <param name="name">The name of the replicated state.</param>
+    /// <param name="pause">The minimum interval between two updates.</param>
     public static Action<Func<IInternalMessage>> Writer(ActorSystem system, string name, TimeSpan pause)
     {
         var writer = system.ActorOf(ActorProps.Of(() => new WriterActor(KeyOf(name), pause)), $"copy-of-{name}");
         return make => writer.Tell(new Write(make), ActorRefs.NoSender);
     }
 
-    /// <summary>At a member: has <paramref name="apply"/> take each copy that arrives, one after the other.</summary>
+    /// <summary>Subscribes a member to a read copy. <paramref name="apply"/> is called sequentially for each update that arrives.</summary>
     public static void Follow<TCopy>(ActorSystem system, string name, Action<TCopy> apply)
         where TCopy : IInternalMessage => system.ActorOf(ActorProps.Of(() => new ReaderActor(KeyOf(name), copy => apply((TCopy)copy))), $"copy-of-{name}");
 
-    // The serializer of registers makes them for any object.
+    // Akka's serializer always deserializes a register as a register of object.
     private static LWWRegisterKey<object> KeyOf(string name) => new(name);
 
     private sealed record Write(Func<IInternalMessage> Make);
@@ -47,7 +49,7 @@ internal static class ReadCopies
             _key = key;
             Receive<Write>(write => Next(write.Make));
 
-            // Who has not answered in time gets it by gossip.
+            // A member that did not acknowledge in time receives the update through gossip.
             Receive<IUpdateResponse>(_ => Timers.StartSingleTimer(nameof(Free), new Free(), pause));
             Receive<Free>(_ =>
             {

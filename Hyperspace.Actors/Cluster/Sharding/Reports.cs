@@ -7,19 +7,22 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
-/// <summary>Others have paid this peer.</summary>
+/// <summary>This peer received a payment.</summary>
 internal sealed record MoneyEarned(Amount Amount) : IInternalMessage;
 
-/// <summary>This peer has given back what it was paid.</summary>
+/// <summary>This peer refunded a payment that it had received.</summary>
 internal sealed record MoneyReturned(Amount Amount) : IInternalMessage;
 
-/// <summary>A session has spent.</summary>
+/// <summary>A session spent an amount.</summary>
 internal sealed record MoneySpent(Amount Amount) : IInternalMessage;
 
-/// <summary>What entities tell the peer's metrics and its dashboard. Both are the gateway's, so that they show the whole peer.</summary>
+/// <summary>Routes events from entities to the peer's metrics and dashboard. Both run on the gateway, so that they cover the whole peer.</summary>
 internal static class Reports
 {
-    /// <summary>Reports one of the records above, or an event of <see cref="Contracts.Activity"/>. What a member reports is lost when it is killed.</summary>
+    /// <summary>
+    /// Reports a <see cref="MoneyEarned"/>, <see cref="MoneyReturned"/>, <see cref="MoneySpent"/> or <see cref="Contracts.Activity"/> event. A member's unsent
+    /// reports are lost if it is killed.
+    /// </summary>
     public static void Report(this ActorSystem system, object happened)
     {
         if (PeerCluster.Of(system) is { IsGateway: false } cluster)
@@ -50,7 +53,7 @@ internal static class Reports
     }
 }
 
-/// <summary>Sends a member's reports to the gateway, several in a message.</summary>
+/// <summary>Sends a member's reports to the gateway in batches.</summary>
 internal sealed class ReporterActor : HandlerActor, IWithTimers
 {
     private const int MostInOne = 1000;

@@ -4,24 +4,24 @@ using Hyperspace.Actors.Cluster.Transport;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// The calls under way in each shard of a region, as the gateway counts them: all pass through it. An entity that starts takes open calls for lost, so a shard
-/// is moved only between calls. Safe for concurrent use.
+/// Counts the in-flight calls in each shard of a region. It runs on the gateway, which all calls pass through. A starting entity treats its open calls as lost,
+/// so a shard is moved only when it has no in-flight calls. This type is thread-safe.
 /// </summary>
 internal sealed class ShardUse(TimeProvider time)
 {
-    // Until its region holds messages back by itself. The shard's next allocation ends it earlier.
+    // Long enough for the region to start buffering messages itself. The shard's next allocation releases the hold earlier.
     private static readonly TimeSpan HandOff = TimeSpan.FromSeconds(3);
 
-    // Each attempt makes calls wait.
+    // Back off after a failed drain, because each attempt delays calls.
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(30);
     private static readonly IMessageExtractor Hash = HashCodeMessageExtractor.Create(ClusterLimits.Shards, _ => null);
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Shard> _shards = new(StringComparer.Ordinal);
 
-    /// <summary>The shard of an entity.</summary>
+    /// <summary>Returns the id of the shard that contains an entity.</summary>
     public static string ShardOf(string entityId) => Hash.ShardId(entityId);
 
-    /// <summary>Keeps an entity where it is, until what this returns is disposed. Waits while its shard is about to move.</summary>
+    /// <summary>Pins an entity to its process until the returned object is disposed. Waits first if the entity's shard is about to move.</summary>
     public async ValueTask<IDisposable> BeginAsync(string entityId, CancellationToken cancellationToken)
     {
         while (true)
@@ -42,7 +42,7 @@ internal sealed class ShardUse(TimeProvider time)
         }
     }
 
-    /// <summary>Keeps an entity where it is for so long: a run goes on there that nobody waits for just now.</summary>
+    /// <summary>Pins an entity to its process for a duration, for a run that continues there while no caller is waiting for it.</summary>
     public void Keep(string entityId, TimeSpan duration)
     {
         lock (_gate)
@@ -52,7 +52,10 @@ internal sealed class ShardUse(TimeProvider time)
         }
     }
 
-    /// <summary>Has new calls wait, and waits for those under way. True: there are none, and new ones wait until <see cref="Release(string)"/>.</summary>
+    /// <summary>
+    /// Blocks new calls to a shard and waits for its in-flight calls to complete. Returns true if the shard was drained, in which case new calls stay blocked
+    /// until <see cref="Release(string)"/>.
+    /// </summary>
     public async Task<bool> TryHoldAsync(string shardId)
     {
         var hold = new Hold();
@@ -89,7 +92,7 @@ internal sealed class ShardUse(TimeProvider time)
         }
     }
 
-    /// <summary>The shard has its new place: calls go on.</summary>
+    /// <summary>Unblocks the calls to a shard after it has been reallocated.</summary>
     public void Release(string shardId)
     {
         lock (_gate)
@@ -119,7 +122,7 @@ internal sealed class ShardUse(TimeProvider time)
 
     private sealed class Shard
     {
-        /// <summary>When the calls under way began, the oldest first.</summary>
+        /// <summary>The start timestamps of the in-flight calls, oldest first.</summary>
         public LinkedList<long> Began { get; } = new();
 
         public Hold? Hold { get; set; }

@@ -7,10 +7,10 @@ using Google.Protobuf;
 
 namespace Hyperspace.Actors.Cluster.Transport;
 
-/// <summary>A connection of <see cref="ClusterTransport"/>: each message follows its length in four bytes, the lowest first, as in Akka's own.</summary>
+/// <summary>A connection of the <see cref="ClusterTransport"/>. Each message has a four-byte little-endian length prefix, as in Akka's own transport.</summary>
 internal sealed class ClusterAssociation(Address local, Address remote, SslStream tls) : AssociationHandle(local, remote)
 {
-    // What a record of TLS holds: small messages that wait share one.
+    // The size of one TLS record, so that small queued messages share a record.
     private const int BufferBytes = 16 * 1024;
     private static readonly TimeSpan Farewell = TimeSpan.FromMilliseconds(200);
     private readonly Channel<ByteString> _waiting = Channel.CreateUnbounded<ByteString>(new() { SingleReader = true });
@@ -18,7 +18,7 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _waitingBytes;
 
-    /// <summary>False while a large message's worth waits: Akka tries again.</summary>
+    /// <summary>Queues a message for sending. Returns false if more than the maximum message size is already queued, in which case Akka retries.</summary>
     public override bool Write(ByteString payload)
     {
         if (Interlocked.Read(ref _waitingBytes) > ClusterLimits.MessageBytes || !_waiting.Writer.TryWrite(payload))
@@ -30,10 +30,10 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
         return true;
     }
 
-    [Obsolete("Akka calls it.")]
+    [Obsolete("Called only by Akka.")]
     public override void Disassociate() => _ = CloseAsync();
 
-    /// <summary>Sends what waits, for a moment, and closes.</summary>
+    /// <summary>Waits briefly for queued messages to be sent, then closes the connection.</summary>
     public async Task CloseAsync()
     {
         _waiting.Writer.TryComplete();
@@ -41,7 +41,7 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
         _closed.TrySetResult();
     }
 
-    /// <summary>Runs the connection to its end, of which Akka is told.</summary>
+    /// <summary>Reads and writes messages until the connection closes, then notifies Akka.</summary>
     public async Task RunAsync(CancellationToken closing)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(closing);
@@ -50,7 +50,7 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
         _waiting.Writer.TryComplete();
         await stop.CancelAsync().ConfigureAwait(false);
 
-        // However it broke, to Akka it is a connection that has ended.
+        // Akka treats every failure as a disassociation, so the exceptions are ignored.
         await Task.WhenAll(both).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await tls.DisposeAsync().ConfigureAwait(false);
         _ = ReadHandlerSource.Task.ContinueWith(

@@ -6,16 +6,16 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Cluster.Transport;
 
 /// <summary>
-/// The certificate by which the processes of one peer know each other: self-signed, in the data directory, the same for
-/// all of them. TLS proves that the other side holds its key, so there is nothing else to verify: no names, no authority, no dates.
+/// The self-signed certificate that the processes of a peer use to authenticate each other. Every process has the same certificate in its data directory. TLS
+/// proves that the remote side holds the private key, so names, issuer and validity dates are not checked.
 /// </summary>
 internal static class ClusterCertificate
 {
-    /// <summary>PKCS #12 without a password, readable by its owner only. The other processes of a peer get a copy.</summary>
+    /// <summary>The name of the certificate file: PKCS #12 without a password, readable only by its owner. Every process of the peer needs a copy.</summary>
     public const string FileName = "cluster.pfx";
 
-    /// <summary>Reads the certificate with its private key, or makes it.</summary>
-    /// <exception cref="CryptographicException">The file is damaged.</exception>
+    /// <summary>Loads the certificate with its private key, creating the file if it does not exist.</summary>
+    /// <exception cref="CryptographicException">The certificate file is corrupt.</exception>
     public static X509Certificate2 LoadOrCreate(string dataDirectory, TimeProvider time)
     {
         var path = Path.Combine(dataDirectory, FileName);
@@ -27,9 +27,9 @@ internal static class ClusterCertificate
         return X509CertificateLoader.LoadPkcs12FromFile(path, null);
     }
 
-    /// <summary>TLS in which both sides must show that they hold the certificate, at the side that takes the connection.</summary>
-    /// <param name="certificate">The peer's.</param>
-    /// <param name="protocols">What may be said over a connection beside what older processes say, who name nothing.</param>
+    /// <summary>Creates the server-side options for mutual TLS, in which both sides must present the cluster certificate.</summary>
+    /// <param name="certificate">The peer's cluster certificate.</param>
+    /// <param name="protocols">The ALPN protocols to accept. Older versions negotiate no protocol and are also accepted.</param>
     public static SslServerAuthenticationOptions Server(X509Certificate2 certificate, params IEnumerable<SslApplicationProtocol> protocols) =>
         new()
         {
@@ -39,7 +39,7 @@ internal static class ClusterCertificate
             RemoteCertificateValidationCallback = (_, presented, _, _) => IsSame(presented, certificate),
         };
 
-    /// <summary>The same at the side that connects.</summary>
+    /// <summary>Creates the client-side options for mutual TLS, in which both sides must present the cluster certificate.</summary>
     public static SslClientAuthenticationOptions Client(X509Certificate2 certificate) =>
         new()
         {

@@ -5,21 +5,21 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Hyperspace.Actors.Cluster.Transport;
 
-/// <summary>Connections between the processes of a peer, each of which shows that it has the peer's <see cref="ClusterCertificate"/>.</summary>
+/// <summary>Opens connections between the processes of a peer. Both sides authenticate with the peer's <see cref="ClusterCertificate"/>.</summary>
 internal static class ClusterConnection
 {
     private const int IdleSeconds = 10;
     private const int RepeatSeconds = 5;
     private const int Repeats = 3;
 
-    /// <summary>Connects to a process.</summary>
-    /// <param name="address">Where it listens, as HOST:PORT.</param>
-    /// <param name="certificate">The peer's.</param>
-    /// <param name="protocol">What is to be said over the connection; null: calls of tools. An older process agrees to none.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
-    /// <exception cref="SocketException">Nobody listens there.</exception>
-    /// <exception cref="IOException">The connection broke.</exception>
-    /// <exception cref="System.Security.Authentication.AuthenticationException">It is no process of this peer.</exception>
+    /// <summary>Opens a TLS connection to another process of this peer.</summary>
+    /// <param name="address">The address of the process, as HOST:PORT.</param>
+    /// <param name="certificate">The peer's cluster certificate.</param>
+    /// <param name="protocol">The ALPN protocol to request, or null for tool calls. Older versions do not negotiate a protocol.</param>
+    /// <param name="cancellationToken">Cancels the connection attempt.</param>
+    /// <exception cref="SocketException">No process is listening at the address.</exception>
+    /// <exception cref="IOException">The connection was lost.</exception>
+    /// <exception cref="System.Security.Authentication.AuthenticationException">The remote process does not belong to this peer.</exception>
     public static async Task<SslStream> OpenAsync(
         string address,
         X509Certificate2 certificate,
@@ -49,7 +49,9 @@ internal static class ClusterConnection
         }
     }
 
-    /// <summary>Has the system end the connection within half a minute when the other machine is gone, and send what is written at once.</summary>
+    /// <summary>
+    /// Disables Nagle's algorithm and enables TCP keep-alive, so that the connection closes within 30 seconds if the remote machine goes down.
+    /// </summary>
     public static void KeepAlive(Socket socket)
     {
         socket.NoDelay = true;

@@ -1,23 +1,30 @@
 namespace Hyperspace.Actors.Cluster.Transport;
 
-/// <summary>How the processes of one peer share its work.</summary>
+/// <summary>Limits and timeouts for the cluster of processes that share a peer's work.</summary>
 internal static class ClusterLimits
 {
-    /// <summary>Shards of each region: so many processes can have a part of it.</summary>
+    /// <summary>The number of shards per region, which is also the maximum number of processes that can share a region.</summary>
     public const int Shards = 30;
 
-    /// <summary>Connections to a port for processes that have not shown their certificate yet, each for five seconds at most; further ones wait.</summary>
+    /// <summary>
+    /// The maximum number of connections per cluster port that have not yet authenticated. Each has five seconds to do so, and further connections wait.
+    /// </summary>
     public const int Handshakes = 16;
 
-    /// <summary>Largest message between processes, in bytes: a session with its whole trace fits.</summary>
+    /// <summary>The maximum size of a message between processes, in bytes. A session with its whole trace fits.</summary>
     public const int MessageBytes = 64 * 1024 * 1024;
 
-    /// <summary>How long a process may be silent before its shards go to the others. One whose connection breaks is removed at once.</summary>
+    /// <summary>
+    /// The maximum time that a process may be unresponsive before its shards move to other processes. A process whose connection is lost is removed
+    /// immediately.
+    /// </summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long new calls wait for a shard that is to move. If those under way have not ended by then, it stays.</summary>
+    /// <summary>
+    /// The maximum time that new calls wait while a shard is drained for rebalancing. If its in-flight calls do not complete in time, the shard is not moved.
+    /// </summary>
     public static readonly TimeSpan ShardHold = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long a member waits for its copy of the tool registry to be as new as the gateway's.</summary>
+    /// <summary>The maximum time that a member waits for its read copy of the tool registry to catch up with the gateway.</summary>
     public static readonly TimeSpan CopyWait = TimeSpan.FromSeconds(5);
 }

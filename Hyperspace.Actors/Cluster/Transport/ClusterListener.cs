@@ -7,10 +7,12 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Cluster.Transport;
 
-/// <summary>Takes connections of the other processes of a peer: only who has its <see cref="ClusterCertificate"/> gets past the handshake.</summary>
+/// <summary>
+/// Accepts connections from the other processes of a peer. Only clients that present the peer's <see cref="ClusterCertificate"/> complete the handshake.
+/// </summary>
 internal sealed class ClusterListener : IAsyncDisposable
 {
-    /// <summary>How long a handshake may take.</summary>
+    /// <summary>The maximum duration of a TLS handshake.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -23,13 +25,13 @@ internal sealed class ClusterListener : IAsyncDisposable
     private readonly CancellationTokenSource _closing = new();
     private readonly Task _accepting;
 
-    /// <summary>Listens.</summary>
-    /// <param name="endpoint">Where.</param>
-    /// <param name="tls">Of <see cref="ClusterCertificate.Server"/>.</param>
-    /// <param name="serve">Serves a connection until it ends, or its token says that the listener does.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="log">Told of strangers.</param>
-    /// <exception cref="SocketException">The address can't be used.</exception>
+    /// <summary>Creates the listener and starts accepting connections.</summary>
+    /// <param name="endpoint">The endpoint to listen on.</param>
+    /// <param name="tls">The TLS options from <see cref="ClusterCertificate.Server"/>.</param>
+    /// <param name="serve">Serves a connection until it closes. The token is canceled when the listener is disposed.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="log">The logger for failed handshakes.</param>
+    /// <exception cref="SocketException">The endpoint cannot be bound.</exception>
     public ClusterListener(
         ClusterEndpoint endpoint,
         SslServerAuthenticationOptions tls,
@@ -44,10 +46,10 @@ internal sealed class ClusterListener : IAsyncDisposable
         _accepting = Task.Run(AcceptAsync);
     }
 
-    /// <summary>The port that it has got.</summary>
+    /// <summary>The port that the listener is bound to.</summary>
     public int Port { get; }
 
-    /// <summary>Ends all connections, and waits until they are served.</summary>
+    /// <summary>Closes all connections and waits for their handlers to complete.</summary>
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync().ConfigureAwait(false);
@@ -68,7 +70,7 @@ internal sealed class ClusterListener : IAsyncDisposable
             }
             catch (SocketException)
             {
-                // Who came has gone, or there are no more sockets for a moment.
+                // The client disconnected, or the system is temporarily out of sockets.
                 _handshakes.Release();
                 await Task.Delay(Pause, _time, _closing.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -94,7 +96,7 @@ internal sealed class ClusterListener : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)
         {
-            _log.Debug("A connection from {0} is no process of this peer: {1}", from, e.Message);
+            _log.Debug("Rejected a connection from {0}, which did not authenticate as a process of this peer: {1}", from, e.Message);
             return;
         }
         finally

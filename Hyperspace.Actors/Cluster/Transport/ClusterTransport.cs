@@ -12,7 +12,7 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Cluster.Transport;
 
-/// <summary>Where a <see cref="ClusterTransport"/> listens, and what it shows.</summary>
+/// <summary>The endpoint and certificate of a <see cref="ClusterTransport"/>.</summary>
 internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certificate2 certificate) : Setup
 {
     public ClusterEndpoint Endpoint => endpoint;
@@ -21,8 +21,8 @@ internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certif
 }
 
 /// <summary>
-/// Akka.Remote over the connections that the processes of a peer have for everything else: TLS in which both show the <see cref="ClusterCertificate"/>. Akka's
-/// own transport ends its actor system when a handshake that it began fails; then a member that dies at a bad moment would stop the peer.
+/// An Akka.Remote transport that uses mutual TLS with the <see cref="ClusterCertificate"/>, like all other connections between the processes of a peer. Akka's
+/// own transport terminates the actor system when an outbound handshake fails, so a member that crashed during a handshake would stop the whole peer.
 /// </summary>
 internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 {
@@ -61,7 +61,7 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)
         {
-            throw new InvalidAssociationException($"{remoteAddress} can't be reached: {e.Message}");
+            throw new InvalidAssociationException($"Failed to connect to {remoteAddress}: {e.Message}");
         }
     }
 

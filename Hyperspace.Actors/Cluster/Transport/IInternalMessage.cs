@@ -1,7 +1,7 @@
 namespace Hyperspace.Actors.Cluster.Transport;
 
 /// <summary>
-/// A record that crosses between the processes of one peer, and is no part of Hyperspace.Contracts. It is one of <see cref="KnownTypes"/>, and may change with
-/// any version: only processes of one build form a cluster.
+/// Marks a record outside Hyperspace.Contracts that is sent between the processes of a peer, and adds it to <see cref="KnownTypes"/>. Such a record may change
+/// in any version, because all processes of a cluster run the same build.
 /// </summary>
 internal interface IInternalMessage;

@@ -8,12 +8,12 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Cluster.Transport;
 
 /// <summary>
-/// The closed set of types that may cross between the processes of one peer: the records, enums and value types of
-/// Hyperspace.Contracts, its protobuf messages, each <see cref="IInternalMessage"/>, and the few framework types that they are made of.
+/// The allowlist of types that may be sent between the processes of a peer. It contains the records, enums, value types and protobuf messages of
+/// Hyperspace.Contracts, every <see cref="IInternalMessage"/>, and the few framework types that these use.
 /// </summary>
 internal static partial class KnownTypes
 {
-    // What records are made of beside each other.
+    // The framework types that the records' members use.
     private static readonly Type[] Framework =
     [
         typeof(object),
@@ -32,22 +32,22 @@ internal static partial class KnownTypes
         typeof(WireMessage),
     ];
 
-    /// <summary>Records, enums and value types of Hyperspace.Contracts: the messages of actors.</summary>
+    /// <summary>The records, enums and value types of Hyperspace.Contracts, which actors use as messages.</summary>
     public static IReadOnlyList<Type> Records { get; } = [.. typeof(Refusal).Assembly.GetTypes().Where(IsRecord)];
 
-    /// <summary>Those, and the records of <see cref="IInternalMessage"/>.</summary>
+    /// <summary>The types in <see cref="Records"/> and all implementations of <see cref="IInternalMessage"/>.</summary>
     public static FrozenSet<Type> All => Everything.Records;
 
-    /// <summary>Protobuf messages of Hyperspace.Contracts by their full name.</summary>
+    /// <summary>The parsers for the protobuf messages of Hyperspace.Contracts, keyed by full message name.</summary>
     public static FrozenDictionary<string, MessageParser> Messages => Parsers.ByName;
 
-    /// <summary>Lets through the names of the set, of its arrays and of its nullables, as Hyperion writes them.</summary>
+    /// <summary>The Hyperion type filter that allows the known types, their arrays and their nullable forms.</summary>
     public static ITypeFilter Filter { get; } = new NameFilter();
 
     private static IEnumerable<Type> MessageTypes =>
         typeof(Envelope).Assembly.GetTypes().Where(type => type is { IsClass: true, IsAbstract: false } && type.IsAssignableTo(typeof(IMessage)));
 
-    /// <summary>Whether lists of this element may be written.</summary>
+    /// <summary>Returns whether lists with the given element type may be serialized.</summary>
     public static bool IsElement(Type type) => Array.IndexOf(Framework, type) >= 0 || All.Contains(type) || type.IsAssignableTo(typeof(IMessage));
 
     private static bool IsRecord(Type type) =>
@@ -55,7 +55,7 @@ internal static partial class KnownTypes
         && type.Namespace?.StartsWith("Hyperspace.Contracts", StringComparison.Ordinal) == true
         && type.Namespace != typeof(Envelope).Namespace;
 
-    /// <summary>Made when the first message is written: a peer of one process never looks through its types.</summary>
+    /// <summary>Initialized when the first message is serialized, so that a single-process peer never scans its types.</summary>
     private static class Everything
     {
         public static readonly FrozenSet<Type> Records =
@@ -65,7 +65,9 @@ internal static partial class KnownTypes
         ];
     }
 
-    /// <summary>Made when the first message comes from another process: the descriptors of all take a tenth of a peer's start.</summary>
+    /// <summary>
+    /// Initialized when the first message arrives from another process, because loading all descriptors takes a tenth of a peer's startup time.
+    /// </summary>
     private static class Parsers
     {
         public static readonly FrozenDictionary<string, MessageParser> ByName = MessageTypes
@@ -73,7 +75,7 @@ internal static partial class KnownTypes
             .ToFrozenDictionary(descriptor => descriptor.FullName, descriptor => descriptor.Parser);
     }
 
-    /// <summary>Hyperion asks for the assembly-qualified name when it writes, and for a shortened one when it reads.</summary>
+    /// <summary>Matches type names in both forms that Hyperion uses: assembly-qualified when writing and shortened when reading.</summary>
     private sealed partial class NameFilter : ITypeFilter
     {
         private readonly Lazy<FrozenSet<string>> _names = new(() =>
@@ -95,7 +97,7 @@ internal static partial class KnownTypes
     }
 }
 
-/// <summary>A protobuf message inside a record, as Hyperion sees it.</summary>
+/// <summary>The Hyperion surrogate for a protobuf message that is nested in a record.</summary>
 internal sealed record WireMessage(string Name, byte[] Bytes)
 {
     public static WireMessage Of(IMessage message) => new(Known(message.Descriptor.FullName).Name, message.ToByteArray());
@@ -103,5 +105,5 @@ internal sealed record WireMessage(string Name, byte[] Bytes)
     public IMessage Open() => Known(Name).Parser.ParseFrom(Bytes);
 
     private static (string Name, MessageParser Parser) Known(string name) =>
-        KnownTypes.Messages.TryGetValue(name, out var parser) ? (name, parser) : throw new InvalidDataException($"'{name}' is not a message of this protocol.");
+        KnownTypes.Messages.TryGetValue(name, out var parser) ? (name, parser) : throw new InvalidDataException($"Unknown protobuf message type '{name}'.");
 }

@@ -15,12 +15,13 @@ using AkkaSerializer = Akka.Serialization.Serializer;
 namespace Hyperspace.Actors.Cluster.Transport;
 
 /// <summary>
-/// Serializes messages between the processes of one peer with Hyperion, and nothing outside
-/// <see cref="KnownTypes"/>. It is neither for journals nor for bytes of other peers.
+/// Serializes messages between the processes of a peer with Hyperion and rejects all types outside <see cref="KnownTypes"/>. Do not use it for journals or for
+/// data from other peers.
 /// </summary>
 internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) : AkkaSerializer(system)
 {
-    // Most peers are one process and never need it. It compiles code for each type, which the systems of later terms use, too.
+    // Lazy because most peers run as a single process and never need it. Shared because it compiles code for each type, which the actor systems of later terms
+    // reuse.
     private static readonly Lazy<Serializer> Shared = new(() =>
         new(
             SerializerOptions
@@ -33,7 +34,9 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
         )
     );
 
-    /// <summary>Compiles the code for the messages of sessions and channels: else the calls of a member's first shards would wait for it.</summary>
+    /// <summary>
+    /// Precompiles the serializers for session, channel and cluster messages, so that the calls on a member's first shards do not wait for compilation.
+    /// </summary>
     public static void Prepare()
     {
         string?[] spread = [typeof(SessionView).Namespace, typeof(PayeeChannelView).Namespace];
@@ -51,7 +54,7 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
     {
         if (!KnownTypes.All.Contains(obj.GetType()))
             throw new SerializationException(
-                $"{obj.GetType()} is no message of Hyperspace.Contracts and no IInternalMessage; only those cross between processes."
+                $"Cannot send {obj.GetType()} to another process: only Hyperspace.Contracts messages and IInternalMessage types are allowed."
             );
         using var stream = new MemoryStream();
         Shared.Value.Serialize(obj, stream);
@@ -68,7 +71,7 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw new SerializationException("The bytes are no message of Hyperspace.Contracts: " + e.Message, e);
+            throw new SerializationException("Failed to deserialize a Hyperspace.Contracts message: " + e.Message, e);
         }
 
         return message is not null && KnownTypes.All.Contains(message.GetType())
@@ -76,7 +79,7 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
             : throw new SerializationException($"{message?.GetType().ToString() ?? "null"} is not a message of Hyperspace.Contracts.");
     }
 
-    /// <summary>Writes any read-only list (collection expressions make types that only the compiler knows) as an array.</summary>
+    /// <summary>Serializes any read-only list as an array, because collection expressions create compiler-generated list types.</summary>
     private sealed class ListsAsArrays : ValueSerializerFactory
     {
         public override bool CanSerialize(Serializer serializer, Type type) =>
@@ -103,7 +106,7 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
                 ?.GetGenericArguments()[0];
     }
 
-    /// <summary>Writes any read-only map of strings as a plain dictionary.</summary>
+    /// <summary>Serializes any read-only dictionary of strings as a plain dictionary.</summary>
     private sealed class MapsAsDictionaries : ValueSerializerFactory
     {
         public override bool CanSerialize(Serializer serializer, Type type) =>
@@ -134,10 +137,13 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
     }
 }
 
-/// <summary>Stands where Akka has its Newtonsoft serializer, so that neither a stray type nor bytes from a socket ever reach it.</summary>
+/// <summary>
+/// A serializer that always throws. It replaces Akka's Newtonsoft.Json serializer, so that unregistered types and bytes from the network never reach
+/// Newtonsoft.Json.
+/// </summary>
 internal sealed class RefusingSerializer : AkkaSerializer
 {
-    /// <summary>Akka hands the settings of the serializer that stood here before.</summary>
+    /// <summary>Creates the serializer. Akka passes the settings of the replaced serializer, which are ignored.</summary>
     public RefusingSerializer(ExtendedActorSystem system, Config settings)
         : base(system) => _ = settings;
 
@@ -147,15 +153,15 @@ internal sealed class RefusingSerializer : AkkaSerializer
     public override bool IncludeManifest => false;
 
     public override byte[] ToBinary(object obj) =>
-        throw new SerializationException($"{obj.GetType()} has no serializer; put it into Hyperspace.Contracts or into a journal format.");
+        throw new SerializationException($"No serializer is registered for {obj.GetType()}. Move the type to Hyperspace.Contracts or map it in a journal format.");
 
-    public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("Polymorphic JSON is not read.");
+    public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("Deserialization of polymorphic JSON is disabled.");
 }
 
-/// <summary>Registration of the known types.</summary>
+/// <summary>Extension methods that restrict serialization to the known types.</summary>
 internal static class KnownTypesExtensions
 {
-    /// <summary>Binds the messages of Hyperspace.Contracts to Hyperion and shuts Newtonsoft out.</summary>
+    /// <summary>Binds the messages of Hyperspace.Contracts to Hyperion and disables the Newtonsoft.Json serializer.</summary>
     public static AkkaConfigurationBuilder WithKnownTypesOnly(this AkkaConfigurationBuilder builder) =>
         builder
             .WithCustomSerializer("hyperspace-known-types", [.. KnownTypes.Records, typeof(IInternalMessage)], system => new KnownTypesHyperionSerializer(

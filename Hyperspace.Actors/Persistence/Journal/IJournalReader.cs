@@ -1,24 +1,27 @@
 namespace Hyperspace.Actors.Persistence.Journal;
 
-/// <summary>An event as it lies in a journal.</summary>
-/// <param name="Ordering">Its place among all events of the file; grows, with gaps.</param>
-/// <param name="PersistenceId">Whose it is.</param>
-/// <param name="SequenceNr">Its number among those, from 1.</param>
-/// <param name="Time">When it was written.</param>
-/// <param name="SerializerId">Out of <see cref="SerializerIds"/>.</param>
-/// <param name="Manifest">Its kind.</param>
-/// <param name="Payload">Its bytes.</param>
+/// <summary>A serialized event as stored in a journal.</summary>
+/// <param name="Ordering">The position of the event among all events in the journal. Positions increase but may have gaps.</param>
+/// <param name="PersistenceId">The persistence id of the actor that wrote the event.</param>
+/// <param name="SequenceNr">The event's sequence number within its persistence id, starting at 1.</param>
+/// <param name="Time">The time at which the event was written.</param>
+/// <param name="SerializerId">The serializer's id from <see cref="SerializerIds"/>.</param>
+/// <param name="Manifest">The manifest that identifies the event's type and version.</param>
+/// <param name="Payload">The serialized event.</param>
 internal sealed record JournalRow(long Ordering, string PersistenceId, long SequenceNr, DateTimeOffset Time, int SerializerId, string Manifest, byte[] Payload);
 
-/// <summary>Reads all events of a journal in the order in which they were written. For one thread at a time.</summary>
+/// <summary>Reads all events of a journal in the order they were written. Implementations are not thread-safe.</summary>
 internal interface IJournalReader : IDisposable
 {
-    /// <summary>At most <paramref name="limit"/> events after <paramref name="ordering"/> and up to <paramref name="last"/>, in order.</summary>
+    /// <summary>
+    /// Reads up to <paramref name="limit"/> events in order, starting after position <paramref name="ordering"/> and ending at <paramref name="last"/>
+    /// inclusive.
+    /// </summary>
     IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue);
 
-    /// <summary>The actors whose persistence ids begin with <paramref name="prefix"/>, the one that was written last for the first time first.</summary>
+    /// <summary>Returns the persistence ids that start with <paramref name="prefix"/>, ordered by their first event, newest first.</summary>
     IReadOnlyList<string> Newest(string prefix, int limit);
 
-    /// <summary>The event of that very place, or null.</summary>
+    /// <summary>Returns the event at the given position, or null if there is none.</summary>
     JournalRow? Find(long ordering);
 }

@@ -6,22 +6,21 @@ using Google.Protobuf;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// How a primitive's event and snapshot records are written into a journal: each as a protobuf message under a
-/// versioned manifest (<c>session-begun:1</c>). Manifests are for ever; a changed record gets the next version and the
-/// old one stays readable. Needs no ActorSystem.
+/// Maps a primitive's event and snapshot records to protobuf messages with versioned manifests, such as <c>session-begun:1</c>. Manifests are permanent: a
+/// changed record gets the next version, and the old version stays readable. This type does not need an ActorSystem.
 /// </summary>
 internal sealed class JournalFormat
 {
     private readonly Dictionary<Type, (string Manifest, Func<object, byte[]> Write)> _writers = [];
     private readonly Dictionary<string, Func<byte[], object>> _readers = [];
 
-    /// <summary>The records that this format writes.</summary>
+    /// <summary>The record types that this format can write.</summary>
     public IReadOnlyCollection<Type> Types => _writers.Keys;
 
-    /// <summary>The manifests that this format reads.</summary>
+    /// <summary>The manifests that this format can read.</summary>
     public IReadOnlyCollection<string> Manifests => _readers.Keys;
 
-    /// <summary>Maps <typeparamref name="TRecord"/> to <typeparamref name="TMessage"/> under <paramref name="manifest"/>, both ways.</summary>
+    /// <summary>Adds a two-way mapping between <typeparamref name="TRecord"/> and <typeparamref name="TMessage"/> under <paramref name="manifest"/>.</summary>
     public JournalFormat Map<TRecord, TMessage>(string manifest, Func<TRecord, TMessage> toMessage, Func<TMessage, TRecord> toRecord)
         where TRecord : class
         where TMessage : class, IMessage<TMessage>, new()
@@ -32,32 +31,33 @@ internal sealed class JournalFormat
         return this;
     }
 
-    /// <summary>The manifest of a record.</summary>
-    /// <exception cref="ArgumentException">The record is not mapped.</exception>
+    /// <summary>Returns the manifest of a record.</summary>
+    /// <exception cref="ArgumentException">The record's type is not mapped.</exception>
     public string ManifestOf(object record) => WriterOf(record).Manifest;
 
-    /// <summary>The protobuf bytes of a record.</summary>
-    /// <exception cref="ArgumentException">The record is not mapped.</exception>
+    /// <summary>Serializes a record to protobuf bytes.</summary>
+    /// <exception cref="ArgumentException">The record's type is not mapped.</exception>
     public byte[] ToBytes(object record) => WriterOf(record).Write(record);
 
-    /// <summary>The record of a manifest and its bytes.</summary>
-    /// <exception cref="ArgumentException">The manifest is not known: a newer version wrote it.</exception>
-    /// <exception cref="InvalidProtocolBufferException">The bytes are damaged.</exception>
+    /// <summary>Deserializes a record from its manifest and bytes.</summary>
+    /// <exception cref="ArgumentException">The manifest is unknown because a newer version wrote the record.</exception>
+    /// <exception cref="InvalidProtocolBufferException">The bytes are corrupt.</exception>
     public object FromBytes(string manifest, byte[] bytes) =>
         _readers.TryGetValue(manifest, out var read)
             ? read(bytes)
             : throw new ArgumentException(
-                $"The journal holds '{manifest}', which this version does not know; run the version that wrote it, or a later one.",
+                $"The journal contains a record of type '{manifest}', which this version cannot read. "
+                    + $"Run the version that wrote the journal, or a later one.",
                 nameof(manifest)
             );
 
     private (string Manifest, Func<object, byte[]> Write) WriterOf(object record) =>
         _writers.TryGetValue(record.GetType(), out var writer)
             ? writer
-            : throw new ArgumentException($"{record.GetType()} has no place in this journal; map it in the primitive's format.", nameof(record));
+            : throw new ArgumentException($"{record.GetType()} is not mapped in this journal format. Add a mapping to the primitive's JournalFormat.", nameof(record));
 }
 
-/// <summary>Binds a <see cref="JournalFormat"/> into Akka's serialization.</summary>
+/// <summary>Adapts a <see cref="JournalFormat"/> to Akka's serializer interface.</summary>
 internal sealed class JournalSerializer(ExtendedActorSystem system, int identifier, JournalFormat format) : SerializerWithStringManifest(system)
 {
     public override int Identifier => identifier;
@@ -69,14 +69,14 @@ internal sealed class JournalSerializer(ExtendedActorSystem system, int identifi
     public override object FromBinary(byte[] bytes, string manifest) => format.FromBytes(manifest, bytes);
 }
 
-/// <summary>Registration of journal formats.</summary>
+/// <summary>Extension methods that register journal formats.</summary>
 internal static class JournalFormatExtensions
 {
-    /// <summary>Journals and snapshots of <paramref name="format"/>'s records use it from now on.</summary>
-    /// <param name="builder">The system's configuration.</param>
-    /// <param name="name">The serializer's name, as <c>hyperspace-state</c>.</param>
-    /// <param name="identifier">Out of <see cref="SerializerIds"/>.</param>
-    /// <param name="format">The primitive's format.</param>
+    /// <summary>Registers <paramref name="format"/> as the serializer for its event and snapshot records.</summary>
+    /// <param name="builder">The actor system's configuration builder.</param>
+    /// <param name="name">The name of the serializer, for example <c>hyperspace-state</c>.</param>
+    /// <param name="identifier">The serializer's id from <see cref="SerializerIds"/>.</param>
+    /// <param name="format">The primitive's journal format.</param>
     public static AkkaConfigurationBuilder WithJournalFormat(this AkkaConfigurationBuilder builder, string name, int identifier, JournalFormat format) =>
         builder.WithCustomSerializer(name, format.Types, system => new JournalSerializer(system, identifier, format));
 }

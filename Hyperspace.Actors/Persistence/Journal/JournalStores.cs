@@ -8,21 +8,23 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Persistence.Journal;
 
-/// <summary>Where an actor system's journals and snapshots are kept: a store for each of <see cref="Journals"/>, which its snapshots share.</summary>
-/// <typeparam name="TStore">What keeps them.</typeparam>
+/// <summary>The storage behind an actor system's journals: one store for each of the <see cref="Journals"/>, shared with that journal's snapshots.</summary>
+/// <typeparam name="TStore">The type of the store.</typeparam>
 internal sealed class JournalStores<TStore>(TStore payments, TStore rest) : Setup
     where TStore : class, IDisposable
 {
-    // The setting of a plugin that says which one it is.
+    // The configuration key that identifies a plugin instance.
     private const string PluginId = "plugin-id";
 
-    /// <summary>After so many failures in a row all is refused at once, reading too, until one try succeeds.</summary>
+    /// <summary>
+    /// The number of consecutive failures that opens the circuit breaker. While it is open, all reads and writes fail immediately until a trial call succeeds.
+    /// </summary>
     public int MaxFailures { get; init; } = 10;
 
-    /// <summary>The store of the plugin that has this configuration.</summary>
+    /// <summary>Returns the store for the plugin with the given configuration.</summary>
     public static TStore Of(ActorSystem system, Config plugin) => system.Settings.Setup.Get<JournalStores<TStore>>().Value.Store(plugin.GetString(PluginId));
 
-    /// <summary>Adds the plugins; the stores are closed when the system has ended.</summary>
+    /// <summary>Registers the journal and snapshot plugins. The stores are disposed after the actor system terminates.</summary>
     public AkkaConfigurationBuilder AddTo<TJournal, TSnapshots>(AkkaConfigurationBuilder builder)
         where TJournal : AsyncWriteJournal
         where TSnapshots : SnapshotStore =>
@@ -56,7 +58,7 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore rest) : Setu
             """
         );
 
-    // The timeout is long, since an abandoned write could still happen after its caller was refused.
+    // The call timeout is long because a timed-out write could still commit after its caller received a refusal.
     private string Plugin<T>(string id) =>
         $$"""
             {{id}} {

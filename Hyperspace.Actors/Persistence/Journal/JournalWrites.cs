@@ -5,15 +5,15 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Persistence.Journal;
 
-/// <summary>What a journal is given to write at once: the events that could be serialized, and for each group of events null or why it was rejected.</summary>
-/// <param name="Events">The events, in order, with the bytes that are written.</param>
-/// <param name="Results">What Akka is told: it tells the actor of a rejected event why.</param>
+/// <summary>A batch of events serialized for one journal write, with the serialization result of each atomic write.</summary>
+/// <param name="Events">The events that were serialized successfully, in order, with their payloads.</param>
+/// <param name="Results">One entry per atomic write: null on success, or the exception that Akka reports to the persistent actor as a rejection.</param>
 internal sealed record JournalWrites(IReadOnlyList<(IPersistentRepresentation Event, JournalPayload Payload)> Events, IImmutableList<Exception> Results)
 {
-    /// <summary>What the events bring with them.</summary>
+    /// <summary>The paid call outcomes attached to the events.</summary>
     public IEnumerable<PaidOutcome> Outcomes => Events.SelectMany(e => e.Event.Payload is IBringsOutcomes ended ? ended.Outcomes : []);
 
-    /// <summary>Serializes what is to be written. A group is rejected whole.</summary>
+    /// <summary>Serializes a batch of atomic writes. If one event cannot be serialized, its whole atomic write is rejected.</summary>
     public static JournalWrites Of(Serialization serialization, IEnumerable<AtomicWrite> messages)
     {
         var (events, results) = (new List<(IPersistentRepresentation, JournalPayload)>(), ImmutableArray<Exception>.Empty.ToBuilder());

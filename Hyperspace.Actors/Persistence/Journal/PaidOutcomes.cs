@@ -4,49 +4,54 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Persistence.Journal;
 
-/// <summary>What is written into the payments journal and brings with it what paid calls gave: in the same commit, and as no part of the event.</summary>
+/// <summary>
+/// A payments journal event with attached outcomes of paid calls. The outcomes are written in the same commit as the event but are not serialized as part of
+/// it.
+/// </summary>
 internal interface IBringsOutcomes
 {
-    /// <summary>What is to be kept.</summary>
+    /// <summary>The outcomes to store.</summary>
     IEnumerable<PaidOutcome> Outcomes { get; }
 }
 
-/// <summary>An event that ends a paid call.</summary>
+/// <summary>The base type of events that complete a paid call.</summary>
 internal abstract record CallEnded : IBringsOutcomes
 {
-    /// <summary>What the call gave; null: nothing that is kept, or the event was read from the journal.</summary>
+    /// <summary>The outcome of the call, or null if there is nothing to store or the event was recovered from the journal.</summary>
     public PaidOutcome? Outcome { get; init; }
 
     /// <inheritdoc/>
     public IEnumerable<PaidOutcome> Outcomes => Outcome is null ? [] : [Outcome];
 }
 
-/// <summary>How much of what paid calls gave is kept beside the payments journal. Large ones have room of their own, so that they push out no others.</summary>
+/// <summary>
+/// Limits on the outcomes of paid calls that are stored with the payments journal. Large outcomes have a separate quota so that they do not evict small ones.
+/// </summary>
 internal static class OutcomeLimits
 {
-    /// <summary>Outcomes of more bytes are large.</summary>
+    /// <summary>The size, in bytes, above which an outcome counts as large.</summary>
     public const int LargeBytes = 256 * 1024;
 
-    /// <summary>Bytes of all outcomes that are not large; the oldest go first.</summary>
+    /// <summary>The maximum total size of all outcomes that are not large, in bytes. The oldest are evicted first.</summary>
     public const int TotalBytes = 32 * 1024 * 1024;
 
-    /// <summary>Bytes of all large outcomes.</summary>
+    /// <summary>The maximum total size of all large outcomes, in bytes.</summary>
     public const int TotalLargeBytes = 64 * 1024 * 1024;
 
-    /// <summary>How long an outcome is kept: who lost an answer asks again soon.</summary>
+    /// <summary>The time for which an outcome is stored. A caller that lost a response is expected to retry well within this time.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromDays(1);
 
-    /// <summary>What each outcome counts beside its bytes, so that tiny ones are bounded in number.</summary>
+    /// <summary>The overhead added to the size of each outcome, which bounds the number of very small outcomes.</summary>
     internal const int RowBytes = 256;
 }
 
-/// <summary>Reads what paid calls gave from the payments journal: what this process has served itself is in memory.</summary>
-/// <param name="find">Finds what a caller's request gave; null: it is not kept, or not any more.</param>
+/// <summary>Reads the stored outcomes of paid calls from the payments journal. Outcomes of calls that this process served are also cached in memory.</summary>
+/// <param name="find">Looks up the outcome for a caller and a request id. Returns null if the outcome was never stored or has been evicted.</param>
 internal sealed class PaidOutcomes(Func<string, string, Task<byte[]?>> find) : Setup
 {
-    /// <summary>Those of an actor system's journal.</summary>
+    /// <summary>Returns the outcome reader for an actor system's journal.</summary>
     public static PaidOutcomes Of(ActorSystem system) => system.Settings.Setup.Get<PaidOutcomes>().Value;
 
-    /// <summary>What a request gave.</summary>
+    /// <summary>Returns the stored outcome of a request, or null if there is none.</summary>
     public Task<byte[]?> FindAsync(string caller, string requestId) => find(caller, requestId);
 }

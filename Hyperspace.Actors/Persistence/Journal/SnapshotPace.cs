@@ -1,20 +1,20 @@
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// When a snapshot of something large is worth its bytes: after so many events, and not before these have as many bytes as the
-/// snapshot will have. Then snapshots write no more than the events do, and recovery reads no more than about two of them.
+/// Decides when to snapshot a large state: after a minimum number of events, and only once those events are at least as large as the snapshot. As a result,
+/// snapshots write no more bytes than events do, and recovery reads at most about twice the snapshot's size.
 /// </summary>
-/// <param name="events">Fewest events between two snapshots.</param>
+/// <param name="events">The minimum number of events between two snapshots.</param>
 internal sealed class SnapshotPace(int events)
 {
     private long _events;
     private long _bytes;
 
-    /// <summary>An event was written, or recovered.</summary>
+    /// <summary>Counts an event that was persisted or recovered.</summary>
     public void Wrote(int bytes) => (_events, _bytes) = (_events + 1, _bytes + bytes);
 
-    /// <summary>Whether a snapshot is due; then it counts from zero.</summary>
-    /// <param name="bytes">Those that the snapshot will have.</param>
+    /// <summary>Returns whether a snapshot is due, and resets the counters if it is.</summary>
+    /// <param name="bytes">The expected size of the snapshot, in bytes.</param>
     public bool IsDue(long bytes)
     {
         var due = _events >= events && _bytes >= bytes;

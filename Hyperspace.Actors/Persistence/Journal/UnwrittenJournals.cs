@@ -4,19 +4,21 @@ using Akka.Actor;
 namespace Hyperspace.Actors.Persistence.Journal;
 
 /// <summary>
-/// Persistence ids that this process made up a moment ago: nothing can have been written under them, and their actors start without asking the journal.
-/// Each counts once; whatever is not listed is looked up as ever.
+/// Tracks persistence ids that this process has just generated. They cannot have events yet, so their actors skip recovery. Each id is used only once, and
+/// actors with any other id recover normally.
 /// </summary>
-/// <param name="isOnlyWriter">False in a cluster: another process may write under an id, whose actor then moves here.</param>
+/// <param name="isOnlyWriter">
+/// Whether this process is the only journal writer. False in a cluster, where another process may write under an id before its actor moves to this process.
+/// </param>
 internal sealed class UnwrittenJournals(bool isOnlyWriter) : IExtension
 {
-    // Ids whose actors never started; more than that are forgotten.
+    // Bounds the ids whose actors never started. The set is cleared when it reaches this size.
     private const int MaxIds = 10_000;
     private readonly ConcurrentDictionary<string, byte> _ids = new(StringComparer.Ordinal);
 
     public static UnwrittenJournals Of(ActorSystem system) => system.WithExtension<UnwrittenJournals, Provider>();
 
-    /// <summary>Tells of an id that has just been made with enough randomness to be new.</summary>
+    /// <summary>Registers an id that was just generated with enough randomness to be unique.</summary>
     public void Add(string persistenceId)
     {
         if (!isOnlyWriter)
@@ -32,10 +34,10 @@ internal sealed class UnwrittenJournals(bool isOnlyWriter) : IExtension
         _ids[persistenceId] = 0;
     }
 
-    /// <summary>Whether nothing is written under this id.</summary>
+    /// <summary>Returns whether an id is known to have no events.</summary>
     public bool Contains(string persistenceId) => _ids.ContainsKey(persistenceId);
 
-    /// <summary>The same, once: from now on something may be.</summary>
+    /// <summary>Removes an id, because events may be written under it from now on. Returns whether the id was known to have no events.</summary>
     public bool Take(string persistenceId) => _ids.TryRemove(persistenceId, out _);
 
     private sealed class Provider : ExtensionIdProvider<UnwrittenJournals>

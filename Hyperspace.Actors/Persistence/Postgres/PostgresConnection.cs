@@ -4,22 +4,22 @@ using Npgsql;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
-/// <summary>Connections to a peer's database, and what their failures mean.</summary>
+/// <summary>Opens connections to a peer's PostgreSQL database and classifies their failures.</summary>
 internal static class PostgresConnection
 {
-    /// <summary>What the journals' connections of a cluster's member call themselves.</summary>
+    /// <summary>The application name of a cluster member's journal connections.</summary>
     public const string Member = "hyperspace member";
 
     private const int MaxPooled = 20;
 
     /// <summary>
-    /// What Npgsql connects with. The server notices within 11 s that a machine is gone, so that its locks are free. Connections with the same text share a
-    /// pool.
+    /// Builds the Npgsql connection string. TCP keep-alives let the server detect a lost machine within 11 s and release its locks. Connections with the same
+    /// string share a pool.
     /// </summary>
-    /// <param name="url">The database.</param>
-    /// <param name="isPooled">False for a connection that holds a lock: it ends when it is closed.</param>
-    /// <param name="seconds">How long a connection may take.</param>
-    /// <param name="name">What the server shows as its application.</param>
+    /// <param name="url">The URL of the database.</param>
+    /// <param name="isPooled">Whether to use the connection pool. Pass false for a connection that holds a lock, so that closing it ends the session.</param>
+    /// <param name="seconds">The connection timeout, in seconds.</param>
+    /// <param name="name">The application name that the server shows for the connection.</param>
     public static string Text(DatabaseUrl url, bool isPooled = true, int seconds = 5, string name = "hyperspace")
     {
         var settings = new NpgsqlConnectionStringBuilder
@@ -38,7 +38,7 @@ internal static class PostgresConnection
         };
         if (isPooled)
         {
-            // Nothing that a statement leaves behind is of importance to the next one.
+            // No statement leaves session state that affects the next one, so skip the reset.
             (settings.MaxPoolSize, settings.NoResetOnClose, settings.MaxAutoPrepare, settings.AutoPrepareMinUsages) = (MaxPooled, true, 30, 2);
         }
 
@@ -50,8 +50,8 @@ internal static class PostgresConnection
         return settings.ToString();
     }
 
-    /// <summary>Opens one.</summary>
-    /// <exception cref="NpgsqlException">The database can't be reached, or does not let this peer in.</exception>
+    /// <summary>Opens a connection.</summary>
+    /// <exception cref="NpgsqlException">The database is unreachable or rejected the login.</exception>
     public static async Task<NpgsqlConnection> OpenAsync(string text, CancellationToken cancellationToken = default)
     {
         var connection = new NpgsqlConnection(text);
@@ -67,8 +67,8 @@ internal static class PostgresConnection
         }
     }
 
-    /// <summary>Opens one of the pool, for a thread that may wait.</summary>
-    /// <exception cref="NpgsqlException">The database can't be reached, or does not let this peer in.</exception>
+    /// <summary>Opens a pooled connection, blocking the calling thread.</summary>
+    /// <exception cref="NpgsqlException">The database is unreachable or rejected the login.</exception>
     public static NpgsqlConnection Open(DatabaseUrl url)
     {
         var connection = new NpgsqlConnection(Text(url));
@@ -84,7 +84,7 @@ internal static class PostgresConnection
         }
     }
 
-    /// <summary>A command whose parameters are named $1, $2, …</summary>
+    /// <summary>Creates a command with positional parameters ($1, $2, …).</summary>
     public static NpgsqlCommand Command(this NpgsqlConnection connection, string sql, params ReadOnlySpan<object> parameters)
     {
         var command = new NpgsqlCommand(sql, connection);
@@ -96,12 +96,12 @@ internal static class PostgresConnection
         return command;
     }
 
-    /// <summary>Whether a failure is of the server or the way there, and may be over in a moment; what was asked may have been done.</summary>
+    /// <summary>Returns whether an exception indicates a transient server or network failure. The operation may or may not have been executed.</summary>
     public static bool IsOutage(Exception e) =>
         e switch
         {
-            // Connection failures, what a server has too little of (as connections after a restart), one that stops, has crashed or starts, and a replica that
-            // is about to take its place.
+            // Connection errors, insufficient resources (such as connections after a restart), a server that is stopping, has crashed or is starting, and a
+            // read-only replica that is about to be promoted.
             PostgresException refused => refused.SqlState.StartsWith("08", StringComparison.Ordinal)
                 || refused.SqlState.StartsWith("53", StringComparison.Ordinal)
                 || refused.SqlState
@@ -113,22 +113,23 @@ internal static class PostgresConnection
             _ => false,
         };
 
-    /// <summary>A failure as an operator needs it.</summary>
+    /// <summary>Converts an exception to a <see cref="DatabaseException"/> whose message gives an operator the cause and the remedy.</summary>
     public static DatabaseException Explain(DatabaseUrl url, Exception e) =>
         new(
             e switch
             {
                 PostgresException { SqlState: PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification } refused =>
-                    $"The database {url} does not let this peer in: {refused.MessageText}. Check the user and the password of --database.",
+                    $"Authentication to the database {url} failed: {refused.MessageText}. Check the user and password in --database.",
                 PostgresException { SqlState: PostgresErrorCodes.InvalidCatalogName } refused =>
-                    $"There is no such database at {url}: {refused.MessageText}. Make it with 'createdb', or name another one with --database.",
+                    $"The database {url} does not exist: {refused.MessageText}. Create it with 'createdb', or pass a different database to --database.",
                 PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege } refused =>
-                    $"The user of {url} may not make tables there: {refused.MessageText}. Make it the owner of the database.",
+                    $"The database user is not allowed to create tables in {url}: {refused.MessageText}. Make the user the owner of the database.",
                 PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable } =>
-                    $"This version adds to the tables of {url}, and could not for a minute, since another program reads them, as pg_dump does. "
-                        + "Start this process again when that has ended; the others run on.",
-                PostgresException refused => $"The database {url} refused: {refused.MessageText} ({refused.SqlState}).",
-                _ => $"The database {url} cannot be reached: {Innermost(e)} Check that it runs, and the host and port of --database.",
+                    $"The schema upgrade of {url} timed out after one minute because another program, such as pg_dump, is reading the tables. "
+                        + $"Restart this process when that program has finished. The peer's other processes keep running.",
+                PostgresException refused => $"The database {url} returned an error: {refused.MessageText} ({refused.SqlState}).",
+                _ => $"Cannot connect to the database {url}: {Innermost(e)} Check that the server is running and that the host and port in --database "
+                    + $"are correct.",
             },
             e
         );

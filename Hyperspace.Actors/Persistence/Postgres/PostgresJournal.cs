@@ -9,7 +9,7 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Akka.Persistence's journal in PostgreSQL (ADR-0051). Events that are deleted leave their last one behind, marked: its number is never given out again.
+/// The Akka.Persistence journal for PostgreSQL (ADR-0051). Deleting events leaves the last one as a tombstone, so that its sequence number is never reused.
 /// </summary>
 internal sealed class PostgresJournal : AsyncWriteJournal
 {
@@ -38,7 +38,7 @@ internal sealed class PostgresJournal : AsyncWriteJournal
             VALUES ($1, false, $2, $3, $4, $5, $6, $7)
             """;
 
-        // An event of another writer under this number gives NULL, which the column refuses.
+        // If another writer already used this sequence number, the CASE yields NULL, which violates the column's constraint.
         _insertAgain = $"""
             {_insert} ON CONFLICT (persistence_id, sequence_number)
             DO UPDATE SET sequence_number = CASE WHEN there.writer_uuid = EXCLUDED.writer_uuid THEN there.sequence_number END
@@ -68,7 +68,7 @@ internal sealed class PostgresJournal : AsyncWriteJournal
         Action<IPersistentRepresentation> recoveryCallback
     )
     {
-        // A page is read again when the database was away; what was handed over is not.
+        // After a database outage only the current page is read again, so no event is replayed twice.
         IReadOnlyList<Persistent> page;
         do
         {

@@ -4,15 +4,15 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Reads all events of a journal in PostgreSQL in the order of their places. Several processes write, and each commits when it is done, so a place may be
-/// filled after later ones. A reader that meets an empty place waits for the writes under way: what is empty then stays so.
+/// Reads all events of a PostgreSQL journal in order of position. Several processes commit independently, so a position may be filled after later ones. When
+/// the reader finds a gap, it waits for in-flight writes to complete. Any gap that remains is permanent.
 /// </summary>
 internal sealed class PostgresJournalReader(string connection, string journal) : IJournalReader
 {
     private const string Columns = "ordering, persistence_id, sequence_number, created, identifier, manifest, message";
     private readonly string _events = PostgresSchema.EventsOf(journal);
 
-    // No place up to this one is filled any more.
+    // Gaps up to this position are permanent.
     private long _final;
 
     public IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue)
@@ -42,7 +42,10 @@ internal sealed class PostgresJournalReader(string connection, string journal) :
     private List<JournalRow> Page(long ordering, int limit, long last) =>
         Rows($"SELECT {Columns} FROM {_events} WHERE ordering > $1 AND ordering <= $2 ORDER BY ordering LIMIT $3", ordering, last, limit);
 
-    /// <summary>The last place when nobody writes. Not by a lock of the table, which would also wait for a vacuum, and all writers behind it.</summary>
+    /// <summary>
+    /// Waits for in-flight writes and returns the highest position. Uses an advisory lock because a table lock would also wait for a vacuum and block all
+    /// writers in the meantime.
+    /// </summary>
     private long WaitForWriters()
     {
         using var open = new NpgsqlConnection(connection);
@@ -69,7 +72,7 @@ internal sealed class PostgresJournalReader(string connection, string journal) :
             parameters
         );
 
-    // A connection of the pool each time: none is kept that a restart of the server has broken.
+    // Take a pooled connection for each query, so that the reader never holds a connection broken by a server restart.
     private List<T> Query<T>(string sql, Func<NpgsqlDataReader, T> read, params ReadOnlySpan<object> parameters)
     {
         using var open = new NpgsqlConnection(connection);

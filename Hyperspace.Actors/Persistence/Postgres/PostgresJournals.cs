@@ -5,7 +5,9 @@ using Npgsql;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
-/// <summary>The journals and snapshot stores of <see cref="Journals"/> in PostgreSQL. Who took the lease has made the tables.</summary>
+/// <summary>
+/// Implements the journals and snapshot stores of <see cref="Journals"/> with PostgreSQL. The tables are created when the leader lease is acquired.
+/// </summary>
 internal static class PostgresJournals
 {
     public static AkkaConfigurationBuilder WithPostgresJournals(this AkkaConfigurationBuilder builder, DatabaseOptions database, bool isMember)
@@ -16,10 +18,10 @@ internal static class PostgresJournals
         return stores.AddTo<PostgresJournal, PostgresSnapshots>(builder).AddSetup(PostgresOutcomes.Of(payments));
     }
 
-    /// <summary>Reads a journal.</summary>
+    /// <summary>Creates a reader for a journal.</summary>
     public static IJournalReader Read(DatabaseOptions database, string journal) => new PostgresJournalReader(PostgresConnection.Text(database.Url), journal);
 
-    /// <summary>Why nothing can be written just now; null: it can.</summary>
+    /// <summary>Returns the reason why the database cannot be written right now, or null if it is writable.</summary>
     public static string? WhyNotWritable(DatabaseOptions database)
     {
         try

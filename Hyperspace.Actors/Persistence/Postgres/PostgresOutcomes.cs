@@ -4,10 +4,12 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
-/// <summary>What paid calls gave, beside the payments journal in the database, as <see cref="Sqlite.SqliteOutcomes"/> has it in its file.</summary>
+/// <summary>
+/// Stores the outcomes of paid calls with the payments journal in PostgreSQL. This is the counterpart of <see cref="Sqlite.SqliteOutcomes"/>.
+/// </summary>
 internal static class PostgresOutcomes
 {
-    /// <summary>Makes the tables.</summary>
+    /// <summary>The SQL that creates the outcome tables.</summary>
     public static readonly string Schema = Table("outcomes") + Table("large_outcomes");
 
     private const string Find = """
@@ -20,7 +22,10 @@ internal static class PostgresOutcomes
     private static readonly (string Insert, string Forget) Small = Statements("hyperspace.outcomes");
     private static readonly (string Insert, string Forget) Large = Statements("hyperspace.large_outcomes");
 
-    /// <summary>What keeps one, for the transaction of the event that brings it. Written twice after an outage it is the same.</summary>
+    /// <summary>
+    /// Returns the statements that store an outcome in the transaction of its event. Repeating them after an outage does not change the outcome that is read
+    /// back.
+    /// </summary>
     public static IEnumerable<PostgresWrite> Keep(PaidOutcome outcome, DateTimeOffset now)
     {
         var (bytes, isLarge) = (outcome.Content.Length + OutcomeLimits.RowBytes, outcome.Content.Length > OutcomeLimits.LargeBytes);
@@ -32,7 +37,7 @@ internal static class PostgresOutcomes
         ];
     }
 
-    /// <summary>Those of a database.</summary>
+    /// <summary>Creates the outcome reader for a database.</summary>
     public static PaidOutcomes Of(PostgresStore store) =>
         new(
             (caller, requestId) =>
@@ -52,7 +57,7 @@ internal static class PostgresOutcomes
 
             """;
 
-    // Processes that write at the same moment count from the same total, and leave to each other what they forget: each of them may fill the room.
+    // Concurrent writers start from the same running total and skip each other's locked rows during eviction, so each of them may fill the quota.
     private static (string Insert, string Forget) Statements(string table) =>
         (
             $"""

@@ -3,10 +3,16 @@ using Npgsql;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
-/// <summary>The tables of a peer's database, in a schema of their own. Journals and snapshots have the columns of Akka.Persistence.Sql.</summary>
+/// <summary>
+/// Creates and upgrades the tables of a peer's database, which are in their own schema. The journal and snapshot tables have the same columns as in
+/// Akka.Persistence.Sql.
+/// </summary>
 internal static class PostgresSchema
 {
-    /// <summary>A deleted row stays as its key for a while, for replicas to hear of. <c>purged</c> is the last change whose deletions may be gone.</summary>
+    /// <summary>
+    /// The SQL that creates the store tables. A deleted row remains as a tombstone for a while, so that mirrors see the deletion. <c>purged</c> is the last
+    /// commit whose tombstones may have been removed.
+    /// </summary>
     private const string StoreTables = """
         CREATE TABLE hyperspace.store_writers (store text, writer uuid, change bigint NOT NULL, purged bigint NOT NULL, PRIMARY KEY (store, writer));
         CREATE TABLE hyperspace.store_rows (
@@ -21,19 +27,22 @@ internal static class PostgresSchema
         CREATE INDEX store_rows_deleted ON hyperspace.store_rows (store, deleted) WHERE deleted IS NOT NULL;
         """;
 
-    /// <summary>Held by the process that runs the peer, by a connection of its own.</summary>
+    /// <summary>The id of the advisory lock that the leader holds on a dedicated connection.</summary>
     public const long PeerLock = 0x6879_7065_7201;
 
-    /// <summary>Shared by all writes. A new term waits by it until no earlier one writes, and a reader until a gap in a journal is final.</summary>
+    /// <summary>
+    /// The id of the advisory lock that every write holds in shared mode. A new leader takes it exclusively to wait for writes from earlier terms. A reader
+    /// takes it exclusively to wait until a gap in a journal is permanent.
+    /// </summary>
     public const long TermLock = 0x6879_7065_7202;
 
-    /// <summary>The code of a write that belongs to an earlier term.</summary>
+    /// <summary>The SQLSTATE code of a write that was fenced off because it belongs to an earlier term.</summary>
     public const string TakenOver = "HS001";
 
     private const int Attempts = 12;
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
-    // Two processes may start at once.
+    // Serializes schema changes, because two processes may start concurrently.
     private const long SchemaLock = 0x6879_7065_7203;
 
     private static readonly string Tables = $"""
@@ -76,41 +85,45 @@ internal static class PostgresSchema
         END $$;
         """;
 
-    // Added later than the others. Who has journals in files says so here, until they are in the database.
+    // Added in a later version. A process that has journal files is listed here until they have been migrated into the database.
     private const string Moves = "CREATE TABLE hyperspace.moves (host text, directory text, PRIMARY KEY (host, directory))";
 
-    // What may be in the journals, and what the copies of files by older versions have not yet.
+    // The formats that the journals may contain, and the records that are missing from the file copies of older versions.
     private const string LateRecords = """
         ALTER TABLE hyperspace.peer ADD COLUMN formats text[] NOT NULL DEFAULT '{}';
         CREATE TABLE hyperspace.late_records (place bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, file text NOT NULL, record bytea NOT NULL);
         """;
 
-    // Which calls run where, and where processes that stand by connect to. All processes write to this table twice a second and wait behind who waits for
-    // its lock, as while a backup is read: rather try again than have the peer taken for dead.
+    // Each process's call count, and the address that followers connect to. All processes write heartbeats to this table twice a second and would queue behind
+    // a blocked ALTER, for example during a backup. Time out and retry, so that the leader is not presumed dead.
     private const string Calls =
         "SET LOCAL lock_timeout = '3s'; ALTER TABLE hyperspace.processes ADD COLUMN calls integer NOT NULL DEFAULT 0, ADD COLUMN address text";
 
-    // The cluster that the process which runs the peer has founded, and who is in it.
+    // The cluster that the leader founded, and its membership.
     private const string Members = """
         SET LOCAL lock_timeout = '3s';
         ALTER TABLE hyperspace.processes ADD COLUMN gateway text, ADD COLUMN term bigint, ADD COLUMN build text, ADD COLUMN settings text,
         ADD COLUMN is_member boolean NOT NULL DEFAULT false, ADD COLUMN served bigint NOT NULL DEFAULT 0
         """;
 
-    // One row: how far the clock of the process that runs the peer is ahead of the database's, and how far clocks before it had come.
+    // A single row with the offset of the leader's clock from the database clock, and the latest time that earlier clocks reached.
     private const string Clock = """
         CREATE TABLE hyperspace.clock (is_clock boolean PRIMARY KEY DEFAULT true CHECK (is_clock), ahead_ms bigint, signed_ms bigint NOT NULL DEFAULT 0);
         INSERT INTO hyperspace.clock DEFAULT VALUES;
         """;
 
-    /// <summary>The table of a journal's events.</summary>
+    /// <summary>Returns the name of a journal's event table.</summary>
     public static string EventsOf(string journal) => $"hyperspace.{Prefix(journal)}journal";
 
-    /// <summary>The table of its snapshots.</summary>
+    /// <summary>Returns the name of a journal's snapshot table.</summary>
     public static string SnapshotsOf(string journal) => $"hyperspace.{Prefix(journal)}snapshot";
 
-    /// <summary>Makes the tables unless they are there, and adds what this version needs; waits a while for others that read them.</summary>
-    /// <exception cref="PostgresException">They read them for too long (<see cref="PostgresErrorCodes.LockNotAvailable"/>), or it may not.</exception>
+    /// <summary>
+    /// Creates missing tables and applies this version's schema changes. Retries for a limited time while other sessions are reading the tables.
+    /// </summary>
+    /// <exception cref="PostgresException">
+    /// The tables stayed locked for too long (<see cref="PostgresErrorCodes.LockNotAvailable"/>), or the user lacks permission.
+    /// </exception>
     public static async Task MakeAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
@@ -122,7 +135,7 @@ internal static class PostgresSchema
             }
             catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.LockNotAvailable && attempt < Attempts)
             {
-                // Meanwhile the others show themselves.
+                // Let the other processes write their heartbeats.
                 await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
             }
         }

@@ -6,7 +6,7 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
-/// <summary>Akka.Persistence's snapshots beside their journal in PostgreSQL.</summary>
+/// <summary>The Akka.Persistence snapshot store for PostgreSQL, which uses the same database as its journal.</summary>
 internal sealed class PostgresSnapshots : SnapshotStore
 {
     private const string Matching = "persistence_id = $1 AND sequence_number BETWEEN $2 AND $3 AND created BETWEEN $4 AND $5";

@@ -5,29 +5,29 @@ using Npgsql;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
-/// <summary>A statement that writes; its parameters are named $1, $2, …</summary>
-/// <param name="Sql">The statement.</param>
-/// <param name="Again">The same where it may have been run already, and then does nothing.</param>
-/// <param name="Parameters">Its values.</param>
+/// <summary>A write statement with positional parameters ($1, $2, …).</summary>
+/// <param name="Sql">The SQL for the first attempt.</param>
+/// <param name="Again">The SQL for retries, which has no effect if an earlier attempt was committed.</param>
+/// <param name="Parameters">The parameter values.</param>
 internal sealed record PostgresWrite(string Sql, string Again, IReadOnlyList<object> Parameters)
 {
-    /// <summary>One that does nothing the second time.</summary>
+    /// <summary>Creates a write whose statement is already idempotent.</summary>
     public PostgresWrite(string sql, params IReadOnlyList<object> parameters)
         : this(sql, sql, parameters) { }
 }
 
 /// <summary>
-/// A process's writer of a journal in PostgreSQL, whose waiting writes share a commit. A database that is away for a moment, as when it restarts, is waited
-/// for, and what it may have taken before is not written twice.
+/// A process's writer for a PostgreSQL journal, which batches queued writes into one commit. During a short outage, such as a database restart, writes are
+/// retried without duplicating those that may already have been committed.
 /// </summary>
-/// <param name="connection">Of <see cref="PostgresConnection.Text"/>.</param>
-/// <param name="term">This process's, of <see cref="DatabaseOptions.Term"/>.</param>
-/// <param name="journal">One of <see cref="Journals"/>.</param>
+/// <param name="connection">The connection string from <see cref="PostgresConnection.Text"/>.</param>
+/// <param name="term">This process's term, from <see cref="DatabaseOptions.Term"/>.</param>
+/// <param name="journal">The journal's plugin id from <see cref="Journals"/>.</param>
 internal sealed class PostgresStore(string connection, long term, string journal) : IDisposable
 {
     private const int MaxWritesPerCommit = 256;
 
-    // Whoever asked for the write still listens then.
+    // Short enough for the failure to arrive before the caller times out.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private readonly Channel<Write> _waiting = Channel.CreateUnbounded<Write>(new UnboundedChannelOptions { SingleReader = true });
@@ -35,10 +35,10 @@ internal sealed class PostgresStore(string connection, long term, string journal
     private Task? _writer;
     private long? _awaySince;
 
-    /// <summary>The journal that it keeps.</summary>
+    /// <summary>The plugin id of the journal that this store writes.</summary>
     public string Journal => journal;
 
-    /// <summary>Runs statements in a transaction. When they fail, they are undone, and nothing else is.</summary>
+    /// <summary>Executes statements atomically. If they fail, they are rolled back without affecting other writes.</summary>
     public Task WriteAsync(IReadOnlyList<PostgresWrite> statements)
     {
         lock (_starting)
@@ -50,7 +50,7 @@ internal sealed class PostgresStore(string connection, long term, string journal
         return _waiting.Writer.TryWrite(write) ? write.Committed.Task : Task.FromException(new ObjectDisposedException(nameof(PostgresStore)));
     }
 
-    /// <summary>Runs a query; it may be called again when the database was away.</summary>
+    /// <summary>Executes a query. The delegate may be called again after a database outage.</summary>
     public async Task<T> ReadAsync<T>(Func<NpgsqlConnection, Task<T>> query)
     {
         var started = Environment.TickCount64;
@@ -68,7 +68,7 @@ internal sealed class PostgresStore(string connection, long term, string journal
         }
     }
 
-    /// <summary>Waits until all is committed.</summary>
+    /// <summary>Waits for all queued writes to complete.</summary>
     public void Dispose()
     {
         _waiting.Writer.TryComplete();
@@ -104,7 +104,7 @@ internal sealed class PostgresStore(string connection, long term, string journal
         }
         catch (PostgresException e) when (writes.Count > 1 && e.SqlState != PostgresSchema.TakenOver && !PostgresConnection.IsOutage(e))
         {
-            // One of them is to blame, and the others are not.
+            // One write caused the failure. Retry each write separately so that the rest succeed.
             foreach (var write in writes)
             {
                 await WriteAsync([write]).ConfigureAwait(false);
@@ -151,10 +151,10 @@ internal sealed class PostgresStore(string connection, long term, string journal
     {
         await using var open = await PostgresConnection.OpenAsync(connection).ConfigureAwait(false);
 
-        // Without a transaction of its own a batch is one.
+        // A batch runs in an implicit transaction.
         await using var batch = open.CreateBatch();
 
-        // After a failure, whatever the server still does for this peer ends first.
+        // After a failure, take the lock exclusively to wait for any of this peer's writes that the server is still executing.
         Add(batch, "SELECT hyperspace.hold_term($1, $2)", [term, _awaySince is not null]);
         foreach (var write in writes)
         {
@@ -180,7 +180,7 @@ internal sealed class PostgresStore(string connection, long term, string journal
 
     private sealed record Write(IReadOnlyList<PostgresWrite> Statements)
     {
-        /// <summary>The server was asked to commit it, and did not answer.</summary>
+        /// <summary>Whether an earlier attempt may have been committed although the server did not confirm it.</summary>
         public bool MayBeThere { get; set; }
 
         public TaskCompletionSource Committed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

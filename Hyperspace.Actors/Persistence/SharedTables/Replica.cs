@@ -4,17 +4,19 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
-/// <summary>A place in the history of a store.</summary>
-/// <param name="Writer">Who wrote it then: a database that was restored from a backup counts the same changes again, but has other writers.</param>
-/// <param name="Change">The number of the commit.</param>
+/// <summary>A position in the commit history of a store.</summary>
+/// <param name="Writer">
+/// The id of the writer that made the commit. A database restored from a backup reuses commit numbers, but with different writer ids.
+/// </param>
+/// <param name="Change">The commit number.</param>
 internal readonly record struct StorePosition(Guid Writer, long Change);
 
-/// <summary>A row that was written or deleted.</summary>
+/// <summary>A row that was inserted, updated or deleted.</summary>
 internal readonly record struct RowChange(StoredRow Row, bool IsDeleted);
 
 /// <summary>
-/// The file of a <see cref="SharedStore"/>. It has what the database had at its <see cref="Position"/>, but for the rows that its outbox names: those were
-/// changed here since. For one thread at a time.
+/// The local SQLite mirror of a <see cref="SharedStore"/>. It matches the database as of <see cref="Position"/>, except for the rows listed in its outbox,
+/// which were changed locally since then. This type is not thread-safe.
 /// </summary>
 internal sealed class Replica : IDisposable
 {
@@ -24,7 +26,7 @@ internal sealed class Replica : IDisposable
         CREATE TABLE IF NOT EXISTS replica (one INTEGER PRIMARY KEY CHECK (one = 1), writer TEXT NOT NULL, change INTEGER NOT NULL, columns TEXT NOT NULL);
         """;
 
-    // Without it, a row that INSERT OR REPLACE removes calls no trigger.
+    // Without this pragma, a row removed by INSERT OR REPLACE does not fire the delete trigger.
     private const string Triggers = "PRAGMA recursive_triggers = ON;";
 
     private readonly SqliteConnection _connection;
@@ -41,7 +43,9 @@ internal sealed class Replica : IDisposable
         _columns = string.Join(' ', _tables.Values.Select(table => $"{table.Name}({string.Join(',', table.Columns)})"));
     }
 
-    /// <summary>Null: the file is no replica yet, or was filled by a build that has other columns.</summary>
+    /// <summary>
+    /// The store position that this mirror reflects, or null if the file is not yet a mirror or was filled by a build with different columns.
+    /// </summary>
     public StorePosition? Position
     {
         get
@@ -51,16 +55,16 @@ internal sealed class Replica : IDisposable
         }
     }
 
-    /// <summary>The number of the outbox's last entry; 0: it is empty.</summary>
+    /// <summary>The number of the last outbox entry, or 0 if the outbox is empty.</summary>
     public long LastChanged => _file.Scalar("SELECT max(number) FROM outbox") as long? ?? 0;
 
-    /// <summary>How many entries the outbox has.</summary>
+    /// <summary>The number of entries in the outbox.</summary>
     public long OutboxLength => _file.Scalar("SELECT (SELECT max(number) FROM outbox) - (SELECT min(number) FROM outbox) + 1") as long? ?? 0;
 
-    /// <summary>Reads all pages of the file, and tells whether they are whole.</summary>
+    /// <summary>Reads all pages of the file and returns whether they pass SQLite's integrity check.</summary>
     public bool IsWhole() => _file.Scalar("PRAGMA quick_check(1)") is "ok";
 
-    /// <summary>Opens the file of a data directory, or makes it.</summary>
+    /// <summary>Opens or creates a store's mirror file in a data directory.</summary>
     public static Replica Open(SharedStore store, string dataDirectory)
     {
         var file = store.Open(Path.Combine(dataDirectory, store.FileName));
@@ -75,9 +79,9 @@ internal sealed class Replica : IDisposable
         }
     }
 
-    /// <summary>What makes another connection to the file put its changes into the outbox, in the same transaction.</summary>
+    /// <summary>Returns the SQL that makes another connection to the file record its changes in the outbox, in the same transaction as the changes.</summary>
     public string CaptureStatements() =>
-        // A connection that is older than the outbox learns of it by this query; a trigger would not look for it again.
+        // The SELECT reloads the schema on a connection that was opened before the outbox existed. A trigger would not reload it.
         "SELECT 1 FROM outbox LIMIT 0;"
         + Triggers
         + string.Concat(
@@ -91,16 +95,16 @@ internal sealed class Replica : IDisposable
             """
         );
 
-    /// <summary>Until it ends, all that is read is of one moment.</summary>
+    /// <summary>Begins a read transaction, which sees a consistent snapshot of the file.</summary>
     public SqliteTransaction BeginRead() => _file.BeginTransaction(isDeferred: true);
 
-    /// <summary>Begins to write.</summary>
+    /// <summary>Begins a write transaction.</summary>
     public SqliteTransaction BeginWrite() => _file.BeginTransaction();
 
-    /// <summary>All rows.</summary>
+    /// <summary>Reads all rows of the mirrored tables.</summary>
     public IEnumerable<RowChange> All() => _tables.Values.SelectMany(table => Rows(table, $"SELECT {Join(table.Columns, (c, _) => c)}, 0 FROM {table.Name}"));
 
-    /// <summary>The rows that the outbox names after an entry, each once and as it is now.</summary>
+    /// <summary>Reads the current state of each distinct row listed in the outbox after the given entry.</summary>
     public IEnumerable<RowChange> ChangedAfter(long number) =>
         _tables.Values.SelectMany(table =>
             Rows(
@@ -114,7 +118,7 @@ internal sealed class Replica : IDisposable
             )
         );
 
-    /// <summary>Writes or deletes a row. Tables and columns that this build does not know are left out.</summary>
+    /// <summary>Writes or deletes a row. Tables and columns that are unknown to this build are ignored.</summary>
     public void Apply(RowChange change)
     {
         if (!_tables.TryGetValue(change.Row.Table, out var table))
@@ -139,7 +143,7 @@ internal sealed class Replica : IDisposable
         );
     }
 
-    /// <summary>Deletes all rows.</summary>
+    /// <summary>Deletes all rows of the mirrored tables.</summary>
     public void Clear()
     {
         foreach (var table in _tables.Keys)
@@ -148,9 +152,9 @@ internal sealed class Replica : IDisposable
         }
     }
 
-    /// <summary>Says how far the file is, within <see cref="BeginWrite"/>.</summary>
-    /// <param name="position">Null: it is no replica any more.</param>
-    /// <param name="sent">The outbox's entries up to this one are removed.</param>
+    /// <summary>Records the mirror's position and trims the outbox. Call this method inside <see cref="BeginWrite"/>.</summary>
+    /// <param name="position">The new position, or null to mark the file as no longer a mirror.</param>
+    /// <param name="sent">The number of the last outbox entry to remove.</param>
     public void Move(StorePosition? position, long sent = long.MaxValue)
     {
         _file.Execute("DELETE FROM outbox WHERE number <= $0", sent);
@@ -159,7 +163,7 @@ internal sealed class Replica : IDisposable
             : _file.Execute("DELETE FROM replica");
     }
 
-    /// <summary>The same in a transaction of its own.</summary>
+    /// <summary>Records the mirror's position and trims the outbox in a new transaction.</summary>
     public void MoveNow(StorePosition? position, long sent = long.MaxValue)
     {
         using var writing = BeginWrite();
@@ -167,10 +171,12 @@ internal sealed class Replica : IDisposable
         writing.Commit();
     }
 
-    /// <summary>The same, unless the store has the file locked for more than a moment; false then.</summary>
+    /// <summary>
+    /// Records the mirror's position and trims the outbox in a new transaction. Returns false if the store holds the file's lock for more than 20 ms.
+    /// </summary>
     public bool TryMoveNow(StorePosition? position, long sent)
     {
-        // Past the client library, which tries again for whole seconds.
+        // Bypass the client library, which retries for whole seconds.
         _connection.Execute("PRAGMA busy_timeout = 20");
         var isMine = SQLitePCL.raw.sqlite3_exec(_connection.Handle, "BEGIN IMMEDIATE") == SQLitePCL.raw.SQLITE_OK;
         try
@@ -192,7 +198,7 @@ internal sealed class Replica : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>Of a query that has the table's columns, and then whether the row is deleted.</summary>
+    /// <summary>Reads row changes from a query that returns the table's columns followed by a deleted flag.</summary>
     private IEnumerable<RowChange> Rows(TableShape table, string sql, params object[] parameters)
     {
         using var reader = _file.Read(sql, parameters);

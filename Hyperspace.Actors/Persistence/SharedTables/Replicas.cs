@@ -7,7 +7,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
-/// <summary>The files of all stores of a peer in a data directory, while this process does not run the peer. For one caller at a time.</summary>
+/// <summary>Manages the mirror files of all of a peer's stores while this process is not the leader. This type is not thread-safe.</summary>
 public sealed class Replicas
 {
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
@@ -20,10 +20,10 @@ public sealed class Replicas
     internal Replicas(IReadOnlyList<SharedStore> stores, string dataDirectory, Action<string> tell) =>
         (_stores, _dataDirectory, _tell) = (stores, dataDirectory, tell);
 
-    /// <summary>Keeps them up with the database, so that a takeover has only the last second to read.</summary>
-    /// <param name="database">Where.</param>
-    /// <param name="enough">Ends it when the rows are read that are being read.</param>
-    /// <param name="cancellationToken">Ends it at once.</param>
+    /// <summary>Keeps the mirrors synchronized with the database, so that a failover has to read only the last second of changes.</summary>
+    /// <param name="database">The database to follow.</param>
+    /// <param name="enough">Stops following after the current read completes.</param>
+    /// <param name="cancellationToken">Stops following immediately.</param>
     public async Task FollowAsync(DatabaseOptions database, CancellationToken enough, CancellationToken cancellationToken)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(enough, cancellationToken);
@@ -41,11 +41,11 @@ public sealed class Replicas
             }
             catch (Exception e)
             {
-                // Whatever it is, this process can stand by without: a takeover catches up itself, and fails if it must.
+                // No failure here is fatal for a follower. A failover catches up again and fails then if the problem persists.
                 if (told != e.Message)
                 {
                     told = e.Message;
-                    _tell($"This process does not keep up with the peer's notes and runs, and tries again: {e.Message}");
+                    _tell($"Failed to synchronize the peer's notes and runs from the database; retrying: {e.Message}");
                 }
             }
 
@@ -53,9 +53,11 @@ public sealed class Replicas
         }
     }
 
-    /// <summary>Before the peer starts: reads what is new, and writes the files into the database whose stores it has not yet. It waits for that.</summary>
-    /// <exception cref="DbException">The database is away, or a file can't be written.</exception>
-    /// <exception cref="DatabaseException">A file is damaged of which the database has nothing.</exception>
+    /// <summary>
+    /// Reads the latest changes and uploads the files of stores that are not yet in the database. Call this blocking method before the peer starts.
+    /// </summary>
+    /// <exception cref="DbException">The database is unavailable, or a file cannot be written.</exception>
+    /// <exception cref="DatabaseException">A file is corrupt and the database has no copy of its rows.</exception>
     public void TakeOver(DatabaseOptions database, CancellationToken cancellationToken)
     {
         CatchUp(database, cancellationToken);
@@ -63,9 +65,10 @@ public sealed class Replicas
     }
 
     /// <summary>
-    /// Reads what has changed in the database, and waits for it. A file that is damaged, or has what the database may not have, is renamed first.
+    /// Applies the database's latest changes to the mirrors, blocking until done. A file that is corrupt or may contain data missing from the database is first
+    /// moved aside.
     /// </summary>
-    /// <exception cref="DbException">The database is away, or a file can't be written.</exception>
+    /// <exception cref="DbException">The database is unavailable, or a file cannot be written.</exception>
     internal void CatchUp(DatabaseOptions database, CancellationToken cancellationToken)
     {
         var latest = RowTable.Positions(database.Url);
@@ -78,28 +81,29 @@ public sealed class Replicas
                 var path = Path.Combine(_dataDirectory, store.FileName);
                 var aside = string.Create(CultureInfo.InvariantCulture, $"{path}.{File.GetLastWriteTimeUtc(path):yyyyMMdd-HHmmss-fff}.aside");
                 SqliteFile.Move(path, aside);
-                _tell($"{store.FileName} {reason}, and is made anew from the database. The former one is {aside}; delete it when nothing is missing.");
+                _tell($"{store.FileName} {reason} and is being rebuilt from the database. The old file was moved to {aside}. "
+                    + $"Delete it once you have confirmed that no data is missing.");
                 if (TryRead(store, table, cancellationToken) is { } again)
                 {
-                    throw new DatabaseException($"{path} {again} as soon as it is made; check the disk.");
+                    throw new DatabaseException($"{path} {again} immediately after being rebuilt. Check the disk.");
                 }
             }
         }
     }
 
-    /// <summary>Has them count as files of their own: they were written while the peer had no database.</summary>
-    /// <exception cref="DatabaseException">One is damaged.</exception>
+    /// <summary>Marks the files as standalone stores instead of mirrors, because they were written while the peer had no database.</summary>
+    /// <exception cref="DatabaseException">A file is corrupt.</exception>
     public void Detach() => ForEachFile(_stores, (_, replica) => replica.MoveNow(null));
 
-    /// <summary>Has the stores of the database consist of what the files have.</summary>
-    /// <exception cref="DbException">The database is away, or this process does not run the peer any more.</exception>
-    /// <exception cref="DatabaseException">A file is damaged.</exception>
+    /// <summary>Replaces the contents of the stores in the database with the contents of the local files.</summary>
+    /// <exception cref="DbException">The database is unavailable, or this process is no longer the leader.</exception>
+    /// <exception cref="DatabaseException">A file is corrupt.</exception>
     public void MoveInto(DatabaseOptions database, CancellationToken cancellationToken) => Write(_stores, database, cancellationToken);
 
     private void Write(IEnumerable<SharedStore> stores, DatabaseOptions database, CancellationToken cancellationToken) =>
         ForEachFile(stores, (store, replica) =>
         {
-            var count = Progress($"Writing {store.FileName} into the database", cancellationToken);
+            var count = Progress($"Writing {store.FileName} to the database", cancellationToken);
             var rows = replica
                 .All()
                 .Select(row =>
@@ -110,7 +114,7 @@ public sealed class Replicas
             replica.MoveNow(new RowTable(database, store.FileName).Replace(rows));
         });
 
-    /// <summary>What counts a row, and tells how many there were when it takes long.</summary>
+    /// <summary>Creates a callback that counts one row per call and periodically logs the total.</summary>
     private Action Progress(string what, CancellationToken cancellationToken)
     {
         var (rows, silence) = (0L, Stopwatch.StartNew());
@@ -126,22 +130,25 @@ public sealed class Replicas
         };
     }
 
-    /// <summary>Null when it was read; else what is wrong with the file, which is as it was.</summary>
+    /// <summary>
+    /// Updates a store's mirror from the database. Returns null on success. Otherwise leaves the file unchanged and returns a phrase that describes its
+    /// problem.
+    /// </summary>
     private string? TryRead(SharedStore store, RowTable table, CancellationToken cancellationToken)
     {
         try
         {
             using var replica = Replica.Open(store, _dataDirectory);
 
-            // Once: later this process has written all that changed.
+            // Check integrity only once. After that, this process makes all changes to the file itself.
             if (!_positions.ContainsKey(store.FileName) && !replica.IsWhole())
             {
-                return "is damaged";
+                return "is corrupt";
             }
 
             if (!(replica.Position is { } at && table.HasPassed(at)) && replica.All().Any())
             {
-                return "is not known to the database";
+                return "does not match the database's history";
             }
 
             _positions[store.FileName] = table.Read(replica, Progress($"Reading {store.FileName} from the database", cancellationToken));
@@ -149,7 +156,7 @@ public sealed class Replicas
         }
         catch (SqliteException e) when (SqliteFile.IsDamage(e))
         {
-            return "is damaged";
+            return "is corrupt";
         }
     }
 
@@ -165,8 +172,8 @@ public sealed class Replicas
             catch (SqliteException e) when (SqliteFile.IsDamage(e))
             {
                 throw new DatabaseException(
-                    $"{Path.Combine(_dataDirectory, store.FileName)} is damaged, and can't go into the database. Restore it from a backup, or move it away "
-                        + "to go on without what it has.",
+                    $"{Path.Combine(_dataDirectory, store.FileName)} is corrupt and cannot be migrated to the database. "
+                        + $"Restore it from a backup, or move it elsewhere to continue without its data.",
                     e
                 );
             }

@@ -8,16 +8,16 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>
-/// The rows of one store in the peer's database. Commits are numbered in the order in which they happen, since each locks its writer's entry to get its
-/// number: who has read up to one misses none. All methods wait for the database, and throw what Npgsql throws.
+/// The rows of one store in the peer's database. Each commit locks its writer's entry to get its number, so numbers follow commit order and a reader never
+/// misses an earlier commit. All methods block on the database and propagate Npgsql exceptions.
 /// </summary>
-/// <param name="database">Where, with the term of this process.</param>
-/// <param name="store">The store's name.</param>
+/// <param name="database">The database options, including this process's term.</param>
+/// <param name="store">The name of the store.</param>
 internal sealed class RowTable(DatabaseOptions database, string store)
 {
     private const int LongSeconds = 600;
 
-    /// <summary>The latest position of each store that the database has.</summary>
+    /// <summary>Returns the latest position of each store in the database.</summary>
     public static IReadOnlyDictionary<string, StorePosition> Positions(DatabaseUrl url)
     {
         using var connection = PostgresConnection.Open(url);
@@ -32,7 +32,10 @@ internal sealed class RowTable(DatabaseOptions database, string store)
         return positions;
     }
 
-    /// <summary>Makes this process the store's writer, after the last write of the former one. Returns its id; null: the database has no such store.</summary>
+    /// <summary>
+    /// Makes this process the store's writer, after the previous writer's last write has completed. Returns the new writer id, or null if the store is not in
+    /// the database.
+    /// </summary>
     public Guid? TakeOver() =>
         Commit(connection =>
         {
@@ -47,15 +50,17 @@ internal sealed class RowTable(DatabaseOptions database, string store)
                 ) as Guid?;
         });
 
-    /// <summary>Writes changes, all or none. They may be written again when that failed.</summary>
-    /// <param name="after">What this process wrote last, or read after <see cref="TakeOver"/>.</param>
-    /// <param name="changes">Each of another row.</param>
-    /// <param name="withLateRecords">Whether they have what <see cref="LateRecords"/> gave.</param>
-    /// <returns>Null: the database has lost that, as when a replica of it that was behind has taken its place.</returns>
+    /// <summary>Writes changes atomically. A failed write can be retried safely.</summary>
+    /// <param name="after">The position that this process last wrote, or read after <see cref="TakeOver"/>.</param>
+    /// <param name="changes">The changes, at most one per row.</param>
+    /// <param name="withLateRecords">Whether the changes include the records returned by <see cref="LateRecords"/>.</param>
+    /// <returns>
+    /// The new position, or null if the database has lost <paramref name="after"/>, for example after a failover to a lagging database replica.
+    /// </returns>
     public StorePosition? Write(StorePosition after, IEnumerable<RowChange> changes, bool withLateRecords) =>
         Commit<StorePosition?>(connection =>
         {
-            // It may be further: a commit whose answer was lost.
+            // The database may be ahead if the acknowledgment of a commit was lost.
             const string Next = "UPDATE hyperspace.store_writers SET change = change + 1 WHERE store = $1 AND writer = $2 AND change >= $3 RETURNING change";
             if (Run(connection, Next, after.Writer, after.Change) is not long change)
             {
@@ -74,7 +79,10 @@ internal sealed class RowTable(DatabaseOptions database, string store)
             };
         });
 
-    /// <summary>Has the store consist of these rows, with a new writer: all replicas are made anew. An older version's copy of its file goes.</summary>
+    /// <summary>
+    /// Replaces the store's contents with the given rows under a new writer id, which forces all mirrors to be rebuilt. Also deletes any copy of the store's
+    /// file made by an older version.
+    /// </summary>
     public StorePosition Replace(IEnumerable<RowChange> rows) =>
         Commit(connection =>
         {
@@ -87,7 +95,9 @@ internal sealed class RowTable(DatabaseOptions database, string store)
             return position;
         });
 
-    /// <summary>Forgets some rows that were deleted so long ago; false: there are none. Replicas that have not heard of one are made anew.</summary>
+    /// <summary>
+    /// Removes a batch of tombstones older than the given age. Returns false if there were none. A mirror that missed a removed tombstone is rebuilt.
+    /// </summary>
     public bool Purge(Guid writer, TimeSpan age) =>
         Commit(connection =>
             Run(
@@ -107,7 +117,9 @@ internal sealed class RowTable(DatabaseOptions database, string store)
         )
             is not null;
 
-    /// <summary>Whether the store has ever been at a position: else a file that is there may have what the database has not.</summary>
+    /// <summary>
+    /// Returns whether a position is part of the store's history. If it is not, a mirror at that position may contain data that is missing from the database.
+    /// </summary>
     public bool HasPassed(StorePosition position)
     {
         using var connection = PostgresConnection.Open(database.Url);
@@ -115,12 +127,12 @@ internal sealed class RowTable(DatabaseOptions database, string store)
     }
 
     /// <summary>
-    /// Makes a replica equal to the store, in one transaction of its file. What was changed there and is not in the database is undone: nobody was told that
-    /// it was kept.
+    /// Synchronizes a mirror with the store in one SQLite transaction. Local changes that never reached the database are reverted, which is safe because they
+    /// were never acknowledged.
     /// </summary>
-    /// <param name="replica">The file.</param>
-    /// <param name="eachRow">Called for each row that comes; when it throws, the file is as it was.</param>
-    /// <returns>How far it is now; null: the database has no such store, and the file is as it was.</returns>
+    /// <param name="replica">The mirror to update.</param>
+    /// <param name="eachRow">Called for each row received. If it throws, the mirror is left unchanged.</param>
+    /// <returns>The mirror's new position, or null if the store is not in the database, in which case the mirror is unchanged.</returns>
     public StorePosition? Read(Replica replica, Action eachRow)
     {
         using var connection = PostgresConnection.Open(database.Url);
@@ -162,14 +174,17 @@ internal sealed class RowTable(DatabaseOptions database, string store)
         return latest;
     }
 
-    /// <summary>What a process of an older version acknowledged after it had last copied the store's file, the oldest first.</summary>
+    /// <summary>Returns the records that an older version acknowledged after it last copied the store's file, oldest first.</summary>
     public IReadOnlyList<byte[]> LateRecords()
     {
         using var connection = PostgresConnection.Open(database.Url);
         return Run(connection, "SELECT array_agg(record ORDER BY place) FROM hyperspace.late_records WHERE file = $1") as byte[][] ?? [];
     }
 
-    /// <summary>The latest position, whether another one came before it, and up to where deletions are forgotten; null: there is no such store.</summary>
+    /// <summary>
+    /// Returns the latest position, whether <paramref name="from"/> is part of the store's history, and the last commit whose tombstones were purged. Returns
+    /// null if the store is not in the database.
+    /// </summary>
     private (StorePosition Latest, bool HasPassed, long Purged)? Compare(NpgsqlConnection connection, StorePosition from)
     {
         using var command = Command(
@@ -236,14 +251,14 @@ internal sealed class RowTable(DatabaseOptions database, string store)
         return result;
     }
 
-    /// <summary>Runs a statement whose $1 is the store. Returns its first value.</summary>
+    /// <summary>Executes a statement with the store's name as $1 and returns the first value.</summary>
     private object? Run(NpgsqlConnection connection, string sql, params ReadOnlySpan<object> parameters)
     {
         using var command = Command(connection, sql, parameters);
         return command.ExecuteScalar();
     }
 
-    /// <summary>The same, for one that may go through all rows of the store.</summary>
+    /// <summary>Executes a statement with the store's name as $1 and a long timeout, for statements that may scan the whole store.</summary>
     private object? RunLong(NpgsqlConnection connection, string sql, params ReadOnlySpan<object> parameters)
     {
         using var command = Command(connection, sql, parameters);

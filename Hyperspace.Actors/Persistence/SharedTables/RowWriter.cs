@@ -7,22 +7,22 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>
-/// Writes what is committed in the file of a <see cref="SharedStore"/> into the peer's database: at once when somebody waits for it, otherwise five times a
-/// second. Each write is all that the file got up to one moment, so the database never has half of one of its transactions. Safe for concurrent use.
+/// Writes the commits in a <see cref="SharedStore"/>'s mirror to the peer's database: immediately if a caller is waiting, and otherwise five times a second.
+/// Each write covers a consistent snapshot of the mirror, so the database never contains a partial transaction. This type is thread-safe.
 /// </summary>
 internal sealed class RowWriter : IDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
 
-    // As long as a journal waits for a database that restarts.
+    // The same time that the journal waits for a restarting database.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    // Emptying the outbox takes the file's lock from the store.
+    // Trimming the outbox blocks the store's own writes to the file, so it is done infrequently.
     private static readonly TimeSpan TrimEvery = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PurgeEvery = TimeSpan.FromMinutes(10);
 
-    // A database that has lost its last commits would get them again with the next change only.
+    // Without this check, a database that lost its latest commits would not get them again until the next change.
     private static readonly TimeSpan CompareEvery = TimeSpan.FromSeconds(5);
 
     private readonly DatabaseUrl _url;
@@ -39,7 +39,7 @@ internal sealed class RowWriter : IDisposable
     private bool _isEnding;
     private volatile bool _hasLateRecords;
 
-    // Null: all rows are to be written.
+    // Null if all rows must be rewritten.
     private StorePosition? _position;
     private long _sent;
     private long _trimmed;
@@ -60,9 +60,12 @@ internal sealed class RowWriter : IDisposable
             replica.CaptureStatements()
         );
 
-    /// <summary>Makes the file equal to the store, or the store of the file where the database has none yet, and begins. It waits for the database.</summary>
-    /// <exception cref="DatabaseException">The database is away, or another process runs the peer.</exception>
-    /// <exception cref="SqliteException">The file can't be used.</exception>
+    /// <summary>
+    /// Synchronizes the mirror with the store and starts the writer. If the store is not yet in the database, it is created from the mirror. This method blocks
+    /// on the database.
+    /// </summary>
+    /// <exception cref="DatabaseException">The database is unavailable, or another process is the leader.</exception>
+    /// <exception cref="SqliteException">The mirror file cannot be used.</exception>
     public static RowWriter Begin(
         DatabaseOptions database,
         SharedStore store,
@@ -92,11 +95,13 @@ internal sealed class RowWriter : IDisposable
         return writer;
     }
 
-    /// <summary>Has the changes written that a connection to the file commits from now on. Each one that writes must come here first.</summary>
+    /// <summary>Captures all changes that a connection to the mirror commits from now on. Call this method on every connection before it writes.</summary>
     public void Capture(SqliteConnection connection) => connection.Execute(_capture);
 
-    /// <summary>Has the store commit what a process of an older version acknowledged and had not in its copy of the file.</summary>
-    /// <exception cref="DbException">The database is away.</exception>
+    /// <summary>
+    /// Passes to the store the records that an older version acknowledged but did not include in its copy of the file, so that the store commits them.
+    /// </summary>
+    /// <exception cref="DbException">The database is unavailable.</exception>
     public void ReplayLateRecords(Action<IReadOnlyList<byte[]>> commit)
     {
         if (_table.LateRecords() is { Count: > 0 } late)
@@ -106,15 +111,17 @@ internal sealed class RowWriter : IDisposable
         }
     }
 
-    /// <summary>Ends when the database has all that was committed in the file before this call.</summary>
-    /// <exception cref="DatabaseException">It has not, or nobody knows. It gets it when it is back, unless this process ends before.</exception>
+    /// <summary>Returns a task that completes when everything committed to the mirror before this call is in the database.</summary>
+    /// <exception cref="DatabaseException">
+    /// The write failed or its outcome is unknown. The changes are written again when the database is available, unless this process stops first.
+    /// </exception>
     public Task SaveAsync()
     {
         lock (_gate)
         {
             if (_isEnding)
             {
-                return Task.FromException(new DatabaseException($"{_name} is closed, since the peer stops."));
+                return Task.FromException(new DatabaseException($"{_name} is closed because the peer is stopping."));
             }
 
             if (_next is null)
@@ -127,7 +134,7 @@ internal sealed class RowWriter : IDisposable
         }
     }
 
-    /// <summary>Writes what is left, if the database is there.</summary>
+    /// <summary>Flushes the remaining changes if the database is available, and stops the writer.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -164,9 +171,9 @@ internal sealed class RowWriter : IDisposable
             }
             catch (Exception e)
             {
-                // Whatever it was: who waits is told, and the rows stay in the outbox for the next turn.
-                waiting?.SetException(e as DatabaseException ?? new DatabaseException($"{_name} can't be written into {_url}: {e.Message}", e));
-                Warn($"What {_name} got is not in the database yet, and is lost if this process ends before: {e.Message}");
+                // On any failure, notify the waiting callers and leave the rows in the outbox for the next attempt.
+                waiting?.SetException(e as DatabaseException ?? new DatabaseException($"Failed to write {_name} to {_url}: {e.Message}", e));
+                Warn($"Changes to {_name} are not in the database yet and will be lost if this process stops before they are written: {e.Message}");
             }
 
             try
@@ -175,12 +182,12 @@ internal sealed class RowWriter : IDisposable
             }
             catch (Exception e) when (PostgresConnection.IsOutage(e))
             {
-                // The journals say that the database is away, and so does the next write.
+                // The journals already report the outage, and so will the next write.
             }
             catch (Exception e)
             {
-                // Whatever it was, this thread must go on: others wait for it.
-                Warn($"{_name} could not be compared with the database, or tidied; that is tried again: {e.Message}");
+                // This thread must survive any failure, because callers are waiting for it.
+                Warn($"Failed to verify {_name} against the database or to clean it up; retrying later: {e.Message}");
             }
         }
     }
@@ -208,7 +215,10 @@ internal sealed class RowWriter : IDisposable
         (_failingSince, _lastWarning) = (null, null);
     }
 
-    /// <summary>In short steps, since those wait meanwhile who are to be acknowledged.</summary>
+    /// <summary>
+    /// Verifies the position, trims the outbox and purges tombstones. Works in small steps, because callers waiting for an acknowledgment are blocked in the
+    /// meantime.
+    /// </summary>
     private void Tidy(bool isLast)
     {
         if (_failingSince is not null && _replica.OutboxLength > _maxOutbox)
@@ -241,7 +251,7 @@ internal sealed class RowWriter : IDisposable
         }
     }
 
-    /// <summary>Tries again while the database has been away for a moment only.</summary>
+    /// <summary>Runs a write and retries it during a short database outage.</summary>
     private void Patiently(Action write)
     {
         while (true)
@@ -264,7 +274,7 @@ internal sealed class RowWriter : IDisposable
         }
     }
 
-    /// <summary>Once, until something else is wrong or a write has succeeded.</summary>
+    /// <summary>Logs a warning, suppressing repeats until the warning changes or a write succeeds.</summary>
     private void Warn(string warning)
     {
         if (warning != _lastWarning)

@@ -6,16 +6,16 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.SharedTables;
 
-/// <summary>The columns of an SQLite table, and its rows as the database has them.</summary>
-/// <param name="Name">The table's.</param>
-/// <param name="Key">Its primary key; <c>rowid</c> where it has none.</param>
-/// <param name="Values">The other columns.</param>
+/// <summary>The columns of a SQLite table, with conversions between its rows and the form stored in the peer's database.</summary>
+/// <param name="Name">The name of the table.</param>
+/// <param name="Key">The primary key columns, or <c>rowid</c> if the table has no primary key.</param>
+/// <param name="Values">The non-key columns.</param>
 internal sealed record TableShape(string Name, IReadOnlyList<string> Key, IReadOnlyList<string> Values)
 {
-    /// <summary>All columns, the key first.</summary>
+    /// <summary>All columns, starting with the key columns.</summary>
     public IEnumerable<string> Columns => Key.Concat(Values);
 
-    /// <summary>Reads it from the file.</summary>
+    /// <summary>Reads a table's columns from a SQLite file.</summary>
     public static TableShape Of(SqliteConnection file, string table)
     {
         using var command = file.Command("SELECT name, pk FROM pragma_table_info($table) ORDER BY pk, cid", ("$table", table));
@@ -29,13 +29,13 @@ internal sealed record TableShape(string Name, IReadOnlyList<string> Key, IReadO
         return new TableShape(table, key.Count > 0 ? key : ["rowid"], values);
     }
 
-    /// <summary>What the database finds a row by: keys are of any length, and those of its indexes are not.</summary>
+    /// <summary>Computes a row's id in the database by hashing its key. Keys can have any length, but PostgreSQL index entries cannot.</summary>
     public static byte[] IdOf(StoredRow row) => SHA256.HashData(KeyOf(row).ToByteArray());
 
-    /// <summary>The row without its other columns.</summary>
+    /// <summary>Returns a copy of a row that contains only the key columns.</summary>
     public static StoredRow KeyOf(StoredRow row) => new() { Table = row.Table, Key = { row.Key } };
 
-    /// <summary>The value for SQLite.</summary>
+    /// <summary>Converts a stored value to a SQLite parameter value.</summary>
     public static object? ValueOf(StoredValue? value) =>
         value?.ValueCase switch
         {
@@ -46,7 +46,7 @@ internal sealed record TableShape(string Name, IReadOnlyList<string> Key, IReadO
             _ => null,
         };
 
-    /// <summary>The row that a reader is at, which has <see cref="Columns"/>; only its key when it was deleted.</summary>
+    /// <summary>Reads the current row from a reader that returns <see cref="Columns"/>. For a deleted row, reads only the key.</summary>
     public StoredRow Read(SqliteDataReader reader, bool isDeleted) =>
         new()
         {

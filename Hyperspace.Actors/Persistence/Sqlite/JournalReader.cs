@@ -4,10 +4,9 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Reads all events of a SQLite journal in the order in which they were written, a page at a time. The plugin's own query side is not used: it polls
-/// the file every second even when idle, serves one journal per configuration, and ends with an error at the first event that a later version wrote.
-/// SQLite gives out the ordering inside the one write transaction at a time, so an event never appears behind one that was read. One reader for one
-/// thread at a time.
+/// Reads all events of a SQLite journal in the order they were written, one page at a time. The plugin's query side is not used because it polls the file every
+/// second even when idle, serves only one journal per configuration, and fails at the first event written by a later version. SQLite assigns positions inside
+/// its single write transaction, so a new event never appears before a position that was already read. This type is not thread-safe.
 /// </summary>
 internal sealed class JournalReader : IJournalReader
 {
@@ -15,10 +14,10 @@ internal sealed class JournalReader : IJournalReader
     private readonly SqliteConnection _connection;
     private bool _hasTable;
 
-    /// <summary>Opens the file to read it; it must be there.</summary>
+    /// <summary>Opens an existing journal file for reading.</summary>
     public JournalReader(string path) => _connection = SqliteFile.OpenToRead(path);
 
-    /// <summary>The payments journal of a data directory.</summary>
+    /// <summary>Opens the payments journal of a data directory for reading.</summary>
     public static JournalReader Payments(string dataDirectory) => new(Path.Combine(dataDirectory, SqliteJournals.PaymentsFile));
 
     public IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue)
@@ -38,7 +37,7 @@ internal sealed class JournalReader : IJournalReader
             return [];
         }
 
-        // The signs keep SQLite from reading every event under the prefix: the index of first events has them in order.
+        // The unary plus signs stop SQLite from scanning every event with the prefix. It uses the index of first events instead, which is already sorted.
         using var command = _connection.Command(
             """
             SELECT persistence_id FROM journal WHERE sequence_number = 1 AND +persistence_id >= $prefix AND +persistence_id < $end
@@ -95,7 +94,7 @@ internal sealed class JournalReader : IJournalReader
         return rows;
     }
 
-    // The plugin makes it when it starts.
+    // The journal plugin creates the table when it starts.
     private bool HasTable()
     {
         if (!_hasTable)

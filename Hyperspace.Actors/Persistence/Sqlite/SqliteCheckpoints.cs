@@ -3,37 +3,37 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Copies a file's write-ahead log into the file beside its writer. SQLite does that within the commit that fills the log, and waits for the disk twice:
-/// those commits were the slowest hundredth of all calls. Used by one thread at a time.
+/// Checkpoints a file's write-ahead log in the background. By default SQLite checkpoints inside the commit that fills the log and syncs to disk twice; those
+/// commits were the slowest 1% of all calls. This type is not thread-safe.
 /// </summary>
-/// <param name="open">Opens the file.</param>
+/// <param name="open">Opens a connection to the file.</param>
 internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposable
 {
-    /// <summary>Commits between two checkpoints: some 1,000 pages, as SQLite has it.</summary>
+    /// <summary>The number of commits between two checkpoints. This is about 1,000 pages, which is SQLite's default.</summary>
     public const int Commits = 512;
 
     /// <summary>
-    /// For the writer's connection. A log begins anew only when all of it is copied, which a writer without pauses prevents: at 16 MiB it
-    /// copies the rest itself.
+    /// The pragma for the writer's connection. The log resets only after it is fully checkpointed, which never happens under continuous writes, so the writer
+    /// checkpoints the remainder itself at 16 MiB.
     /// </summary>
     public const string OfWriter = "PRAGMA wal_autocheckpoint=4096";
 
     private Task _running = Task.CompletedTask;
     private int _commits;
 
-    /// <summary>Counts a commit, and begins a checkpoint when one is due.</summary>
+    /// <summary>Counts a commit and starts a checkpoint if one is due.</summary>
     public void Committed()
     {
         if (++_commits >= Commits && _running.IsCompleted)
         {
             _commits = 0;
 
-            // A thread of the pool that waits for the disk would be missing for calls.
+            // Use a dedicated thread, because a pool thread blocked on the disk would be unavailable for calls.
             _running = Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
     }
 
-    /// <summary>Waits for the one that is under way.</summary>
+    /// <summary>Waits for a running checkpoint to complete.</summary>
     public void Dispose() => _running.Wait();
 
     private void Run()
@@ -45,7 +45,7 @@ internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposab
         }
         catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
         {
-            // As with SQLite's own: the log still has all. The writer meets the same trouble, and its callers are told.
+            // Ignored, as for SQLite's own checkpoints: the log still has all data. The writer will hit the same error and report it to its callers.
         }
     }
 }

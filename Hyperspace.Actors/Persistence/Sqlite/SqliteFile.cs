@@ -2,16 +2,16 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
-/// <summary>How the SQLite files of a data directory are opened that hold what can be made again: the ledger, the matrix, prices, records of others.</summary>
+/// <summary>Helpers for the SQLite files in a data directory whose content can be rebuilt: the ledger, the matrix, prices and other peers' records.</summary>
 internal static class SqliteFile
 {
-    /// <summary>The path of a database that is gone with its connection.</summary>
+    /// <summary>The path of an in-memory database, which is discarded when its connection closes.</summary>
     public const string InMemory = ":memory:";
 
-    /// <summary>Opens the file, or makes it; only its owner can read it. What a power cut takes from it is lost, the file is not.</summary>
-    /// <param name="path">Where, or <see cref="InMemory"/>.</param>
-    /// <param name="schema">Makes the tables that are not there.</param>
-    /// <exception cref="SqliteException">It can't be opened; see <see cref="IsDamage"/>.</exception>
+    /// <summary>Opens or creates a file that only its owner can read. A power failure may lose the latest commits but does not corrupt the file.</summary>
+    /// <param name="path">The path of the file, or <see cref="InMemory"/>.</param>
+    /// <param name="schema">The SQL that creates any missing tables.</param>
+    /// <exception cref="SqliteException">The file cannot be opened. Use <see cref="IsDamage"/> to detect corruption.</exception>
     public static SqliteConnection Open(string path, string schema = "")
     {
         if (path != InMemory)
@@ -22,13 +22,13 @@ internal static class SqliteFile
         return Connect(path, SqliteOpenMode.ReadWriteCreate, $"{SqliteJournals.WaitForLocks}; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; {schema}");
     }
 
-    /// <summary>Opens the file, which must be there, to read it beside its writer.</summary>
+    /// <summary>Opens an existing file for reading concurrently with its writer.</summary>
     public static SqliteConnection OpenToRead(string path) => Connect(path, SqliteOpenMode.ReadOnly, SqliteJournals.WaitForLocks);
 
-    /// <summary>True when the file is damaged, or no database at all.</summary>
+    /// <summary>Returns whether an exception indicates that the file is corrupt or is not a database.</summary>
     public static bool IsDamage(SqliteException e) => e.SqliteErrorCode is 11 or 26;
 
-    /// <summary>Removes the file with what SQLite puts beside it, if it exists; it must not be open.</summary>
+    /// <summary>Deletes a database file and its <c>-wal</c> and <c>-shm</c> files, if they exist. The file must not be open.</summary>
     public static void Delete(string path)
     {
         foreach (var ending in (ReadOnlySpan<string>)["", "-wal", "-shm"])
@@ -37,7 +37,7 @@ internal static class SqliteFile
         }
     }
 
-    /// <summary>Renames the file with its write-ahead log; it must not be open.</summary>
+    /// <summary>Renames a database file and its write-ahead log. The file must not be open.</summary>
     public static void Move(string path, string to)
     {
         File.Move(path, to, overwrite: true);
@@ -49,7 +49,7 @@ internal static class SqliteFile
         Delete(path);
     }
 
-    /// <summary>A command with its parameters.</summary>
+    /// <summary>Creates a command with the given parameters.</summary>
     public static SqliteCommand Command(this SqliteConnection connection, string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {
         var command = connection.CreateCommand();
@@ -62,10 +62,10 @@ internal static class SqliteFile
         return command;
     }
 
-    /// <summary>Runs all statements of a command. Returns how many rows they changed.</summary>
+    /// <summary>Executes all statements in the SQL text and returns the number of changed rows.</summary>
     public static int Execute(this SqliteConnection connection, string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {
-        // ExecuteNonQuery drops the errors of statements that come after one with rows, and many a PRAGMA has one.
+        // ExecuteNonQuery ignores errors in statements that follow a statement that returns rows, and many PRAGMAs return a row.
         using var command = connection.Command(sql, parameters);
         using var reader = command.ExecuteReader();
         while (reader.NextResult()) { }

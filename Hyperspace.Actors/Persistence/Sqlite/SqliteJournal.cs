@@ -9,13 +9,13 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Akka.Persistence's journal in a SQLite file, in the tables of Akka.Persistence.Sql, which wrote them before (ADR-0049). Events that are deleted leave their
-/// last one behind, marked: its number is never given out again. So the newest row always stays, and <c>ordering</c> grows without
-/// <c>AUTOINCREMENT</c>, which writes a page more in each commit.
+/// The Akka.Persistence journal for SQLite. It uses the tables of Akka.Persistence.Sql, which it replaced (ADR-0049). Deleting events leaves the last one as a
+/// tombstone, so that its sequence number is never reused. Because the newest row always remains, <c>ordering</c> increases without <c>AUTOINCREMENT</c>, which
+/// would write an extra page per commit.
 /// </summary>
 internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 {
-    /// <summary>Makes the table, and drops indexes that earlier versions made and nothing reads by.</summary>
+    /// <summary>The SQL that creates the journal table and drops unused indexes created by earlier versions.</summary>
     public const string Schema = """
         CREATE TABLE IF NOT EXISTS journal (
             ordering INTEGER NOT NULL PRIMARY KEY,

@@ -5,24 +5,24 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
-/// <summary>The journals and snapshot stores of <see cref="Journals"/> on SQLite files in the data directory.</summary>
+/// <summary>Implements the journals and snapshot stores of <see cref="Journals"/> with SQLite files in the data directory.</summary>
 internal static class SqliteJournals
 {
-    /// <summary>Everything but money.</summary>
+    /// <summary>The name of the journal file for everything except payments.</summary>
     public const string DefaultFile = "journal.db";
 
-    /// <summary>Channels and ledgers.</summary>
+    /// <summary>The name of the journal file for channels and ledgers.</summary>
     public const string PaymentsFile = "payments.db";
 
     /// <summary>
-    /// Seconds that a statement waits for another program that has the file locked, before it fails. Whoever asked for a write, which may wait
-    /// behind another one, then still listens.
+    /// The number of seconds that a statement waits for another program's lock on the file before it fails. The value is short enough for the failure to arrive
+    /// before the caller times out, even if the write was queued behind another write.
     /// </summary>
     public const int LockSeconds = 4;
 
     /// <summary>
-    /// Sets that wait on a connection whose <c>Default Timeout</c> is the same: SQLite's own begins at 1 ms, while the client library, which goes
-    /// on until its timeout, sleeps 150 ms.
+    /// The pragma that sets SQLite's busy timeout, for a connection whose <c>Default Timeout</c> has the same value. SQLite's own backoff starts at 1 ms,
+    /// whereas the client library sleeps 150 ms between retries until its timeout.
     /// </summary>
     public static string WaitForLocks { get; } = $"PRAGMA busy_timeout={LockSeconds * 1000}";
 
@@ -32,32 +32,34 @@ internal static class SqliteJournals
         var payments = Store(dataDirectory, Journals.Payments);
         var stores = new JournalStores<SqliteStore>(payments, Store(dataDirectory, Journals.Default))
         {
-            // A full disk can still be read: an actor that starts meanwhile needs its events.
+            // Never open the circuit breaker. A full disk is still readable, and starting actors need to recover their events.
             MaxFailures = int.MaxValue,
         };
         return stores.AddTo<SqliteJournal, SqliteSnapshots>(builder).AddSetup(SqliteOutcomes.Of(payments));
     }
 
-    /// <summary>Opens a journal's file as its writer does: money's commits are on disk before they return.</summary>
+    /// <summary>Opens a journal file with the writer's settings. Commits to the payments journal are flushed to disk before they return.</summary>
     internal static SqliteConnection Open(string dataDirectory, string journal)
     {
         var (file, synchronous) = journal == Journals.Payments ? (PaymentsFile, "FULL") : (DefaultFile, "NORMAL");
         return SqliteFile.Open(Path.Combine(dataDirectory, file), $"PRAGMA synchronous={synchronous}");
     }
 
-    /// <summary>Makes the tables of a journal's file that are not there.</summary>
+    /// <summary>Returns the SQL that creates any missing tables in a journal file.</summary>
     internal static string SchemaOf(string journal) =>
         SqliteJournal.Schema + SqliteSnapshots.Schema + (journal == Journals.Payments ? SqliteOutcomes.Schema : "");
 
     private static SqliteStore Store(string dataDirectory, string journal)
     {
-        // Now, so that a file that can't be used is told before anything starts.
+        // Open the file now, so that an unusable file is reported before any actor starts.
         using var file = Open(dataDirectory, journal);
         file.Execute(SchemaOf(journal));
         return new SqliteStore(() => new SqliteStatements(Open(dataDirectory, journal)), isSynced: journal == Journals.Payments);
     }
 
-    /// <summary>Why a file cannot be written just now; null: it can. Waits for a second for who has it locked.</summary>
+    /// <summary>
+    /// Returns the reason why a file cannot be written right now, or null if it is writable. Waits up to one second if another program holds a lock.
+    /// </summary>
     public static string? WhyNotWritable(string path)
     {
         try
@@ -72,7 +74,7 @@ internal static class SqliteJournals
                 }.ToString()
             );
             connection.Open();
-            // Takes the write lock, and gives it back.
+            // Acquire and release the write lock.
             using var transaction = connection.BeginTransaction();
             return null;
         }
@@ -82,7 +84,7 @@ internal static class SqliteJournals
         }
     }
 
-    // They contain texts of sessions and the environment of MCP servers. SQLite gives the files that it adds the mode of the first.
+    // The files contain session text and the environment variables of MCP servers. SQLite creates its auxiliary files with the mode of the main file.
     internal static void KeepPrivate(string file)
     {
         PrivateFiles.Touch(file);

@@ -3,10 +3,12 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
-/// <summary>What paid calls gave, in the file of the payments journal. Each row has the sum of all bytes up to it, by which the oldest ones go.</summary>
+/// <summary>
+/// Stores the outcomes of paid calls in the payments journal's file. Each row holds a running total of bytes, which is used to evict the oldest rows.
+/// </summary>
 internal static class SqliteOutcomes
 {
-    /// <summary>Makes the tables.</summary>
+    /// <summary>The SQL that creates the outcome tables.</summary>
     public static readonly string Schema = Table("outcomes") + Table("large_outcomes");
 
     private const string Find = """
@@ -19,18 +21,18 @@ internal static class SqliteOutcomes
     private static readonly (string Insert, string Forget) Small = Statements("outcomes");
     private static readonly (string Insert, string Forget) Large = Statements("large_outcomes");
 
-    /// <summary>Keeps one, within the transaction of the event that brings it.</summary>
+    /// <summary>Stores an outcome in the transaction of its event.</summary>
     public static void Keep(SqliteStatements file, PaidOutcome outcome, DateTimeOffset now)
     {
         var (bytes, isLarge) = (outcome.Content.Length + OutcomeLimits.RowBytes, outcome.Content.Length > OutcomeLimits.LargeBytes);
         var ((insert, forget), total) = isLarge ? (Large, OutcomeLimits.TotalLargeBytes) : (Small, OutcomeLimits.TotalBytes);
         file.Execute(insert, now.ToUnixTimeMilliseconds(), bytes, outcome.Caller, outcome.RequestId, outcome.Content);
 
-        // So many rows have the room that this one takes.
+        // Evicting this many rows always frees enough space for the new row.
         file.Execute(forget, (bytes / OutcomeLimits.RowBytes) + 1, (now - OutcomeLimits.Lifetime).ToUnixTimeMilliseconds(), total);
     }
 
-    /// <summary>Those of a file.</summary>
+    /// <summary>Creates the outcome reader for a journal file.</summary>
     public static PaidOutcomes Of(SqliteStore file) => new((caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]));
 
     private static string Table(string name) =>

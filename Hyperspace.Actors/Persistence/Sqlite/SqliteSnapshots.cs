@@ -6,10 +6,10 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
-/// <summary>Akka.Persistence's snapshots beside their journal, in the table of Akka.Persistence.Sql.</summary>
+/// <summary>The Akka.Persistence snapshot store for SQLite. It shares its journal's file and uses the table of Akka.Persistence.Sql.</summary>
 internal sealed class SqliteSnapshots(Config config) : SnapshotStore
 {
-    /// <summary>Makes the table, and drops indexes that earlier versions made and nothing reads by.</summary>
+    /// <summary>The SQL that creates the snapshot table and drops unused indexes created by earlier versions.</summary>
     public const string Schema = """
         CREATE TABLE IF NOT EXISTS snapshot (
             persistence_id NVARCHAR(255) NOT NULL,

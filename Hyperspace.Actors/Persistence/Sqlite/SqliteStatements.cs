@@ -2,21 +2,21 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
-/// <summary>A connection whose statements are parsed once. One thread at a time.</summary>
+/// <summary>A SQLite connection that caches its prepared statements. This type is not thread-safe.</summary>
 internal sealed class SqliteStatements(SqliteConnection connection) : IDisposable
 {
     private readonly Dictionary<string, SqliteCommand> _prepared = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SqliteWrite> _writes = new(StringComparer.Ordinal);
     private SqliteTransaction? _transaction;
 
-    /// <summary>Begins a transaction that these statements are part of. They can't run within one that was begun at the connection itself.</summary>
-    /// <param name="isDeferred">True for one that only reads: it holds no writer up.</param>
+    /// <summary>Begins a transaction for the cached statements. They cannot run in a transaction that was started directly on the connection.</summary>
+    /// <param name="isDeferred">True for a read-only transaction, which does not block writers.</param>
     public SqliteTransaction BeginTransaction(bool isDeferred = false) => _transaction = connection.BeginTransaction(isDeferred);
 
-    /// <summary>Runs a statement whose parameters are named $0, $1, … Returns how many rows it changed.</summary>
-    /// <param name="sql">One statement that gives no rows.</param>
-    /// <param name="parameters">Texts, whole and floating-point numbers, bytes and nulls.</param>
-    /// <exception cref="SqliteException">It failed.</exception>
+    /// <summary>Executes a statement with parameters named $0, $1, … and returns the number of changed rows.</summary>
+    /// <param name="sql">A single statement that returns no rows.</param>
+    /// <param name="parameters">The parameter values: strings, integers, floating-point numbers, byte arrays or nulls.</param>
+    /// <exception cref="SqliteException">The statement failed.</exception>
     public int Execute(string sql, params ReadOnlySpan<object?> parameters)
     {
         if (!_writes.TryGetValue(sql, out var write))
@@ -27,11 +27,11 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
         return write.Execute(parameters);
     }
 
-    /// <summary>The first column of the first row; null: there is none, or it is null.</summary>
+    /// <summary>Executes a query and returns the first column of the first row, or null if there is no row or the value is NULL.</summary>
     public object? Scalar(string sql, params ReadOnlySpan<object?> parameters) =>
         Prepared(sql, parameters).ExecuteScalar() is var value and not DBNull ? value : null;
 
-    /// <summary>Its rows, which the caller disposes of before it runs another statement.</summary>
+    /// <summary>Executes a query and returns its reader. Dispose the reader before executing another statement.</summary>
     public SqliteDataReader Read(string sql, params ReadOnlySpan<object?> parameters) => Prepared(sql, parameters).ExecuteReader();
 
     public void Dispose()
@@ -63,7 +63,7 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
             command.Parameters[i].Value = parameters[i] ?? DBNull.Value;
         }
 
-        // One that has ended has no connection.
+        // A completed transaction has no connection.
         command.Transaction = _transaction?.Connection is null ? null : _transaction;
         return command;
     }

@@ -3,32 +3,32 @@ using System.Collections.Concurrent;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// A SQLite file with one writer, whose waiting writes share a commit: a task ends when its write is committed. Readers see what was committed and wait for
-/// nobody.
+/// A SQLite file with a single writer that batches queued writes into one commit (group commit). A write's task completes when the write is committed. Readers
+/// see committed data and are never blocked.
 /// </summary>
-/// <param name="open">Opens the file.</param>
-/// <param name="isSynced">Whether a commit waits for the disk.</param>
-/// <param name="time">Tells how long commits take; null: the system's.</param>
+/// <param name="open">Opens a connection to the file.</param>
+/// <param name="isSynced">Whether each commit is flushed to disk.</param>
+/// <param name="time">The time provider that measures commit durations, or null to use the system clock.</param>
 internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = true, TimeProvider? time = null) : IDisposable
 {
-    /// <summary>A commit that waits for the disk and takes longer would keep its caller's thread from other work.</summary>
+    /// <summary>The maximum duration of a synced commit that may run on the caller's thread. Slower commits would keep that thread from other work.</summary>
     public static readonly TimeSpan QuickCommit = TimeSpan.FromMilliseconds(1);
 
     private const int MaxWritesPerCommit = 512;
 
-    // Recoveries at the same time beyond these open a connection of their own.
+    // Concurrent recoveries beyond this number open temporary connections.
     private const int KeptReaders = 2;
     private readonly ConcurrentBag<SqliteStatements> _readers = [];
 
-    // A log that each commit puts on the disk is copied quickly.
+    // A log that is synced on every commit checkpoints quickly, so it needs no background checkpoints.
     private readonly SqliteCheckpoints? _checkpoints = isSynced ? null : new(open);
 
-    // Under its own monitor: a blocking collection spins before it sleeps, which took a thirteenth of a paid call's processor time.
+    // Guarded by its own monitor. A blocking collection spins before it sleeps, which took a thirteenth of a paid call's CPU time.
     private readonly Queue<Write> _waiting = [];
     private readonly Lock _writing = new();
     private readonly TimeProvider _time = time ?? TimeProvider.System;
 
-    // Of the last commit; before the first one nothing is known of the disk.
+    // False before the first commit, because the disk's speed is still unknown.
     private volatile bool _wasQuick;
     private Thread? _writer;
     private SqliteStatements? _file;
@@ -36,9 +36,9 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
 
     private bool IsSynced { get; } = isSynced;
 
-    /// <summary>Runs statements in a transaction. When they fail, they are undone, and nothing else is.</summary>
-    /// <param name="statements">What to run; on another thread, as a rule.</param>
-    /// <param name="isAlone">The caller knows of no other write that could share the commit.</param>
+    /// <summary>Executes statements atomically. If they fail, they are rolled back without affecting other writes.</summary>
+    /// <param name="statements">The statements to execute. They usually run on another thread.</param>
+    /// <param name="isAlone">Whether the caller has no other pending write that could share the commit.</param>
     public Task WriteAsync(Action<SqliteStatements> statements, bool isAlone = false)
     {
         var write = new Write(statements);
@@ -46,7 +46,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
 
-            // To wake the writer takes longer than a commit that waits for no disk, or for a quick one.
+            // Commit inline when possible, because waking the writer thread takes longer than an unsynced or fast commit.
             if (!isAlone || (IsSynced && !_wasQuick) || _waiting.Count > 0 || !_writing.TryEnter())
             {
                 _writer ??= StartWriter();
@@ -68,7 +68,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         return write.Committed.Task;
     }
 
-    /// <summary>Runs a query.</summary>
+    /// <summary>Executes a query on the thread pool.</summary>
     public Task<T> ReadAsync<T>(Func<SqliteStatements, T> query) =>
         Task.Run(() =>
         {
@@ -90,7 +90,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
             }
         });
 
-    /// <summary>Waits until all is committed, and closes the file.</summary>
+    /// <summary>Waits for all queued writes to complete and closes the file.</summary>
     public void Dispose()
     {
         lock (_waiting)
@@ -123,7 +123,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
     {
         while (WaitForWrites())
         {
-            // Taken under this lock, so that no write that is alone overtakes them.
+            // Dequeue under the lock, so that an inline write cannot overtake the queued writes.
             lock (_writing)
             {
                 Commit(TakeWrites());
@@ -131,7 +131,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         }
     }
 
-    /// <summary>False when none will come any more.</summary>
+    /// <summary>Blocks until a write is queued. Returns false if the store is disposed and the queue is empty.</summary>
     private bool WaitForWrites()
     {
         lock (_waiting)
@@ -180,7 +180,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         }
         catch (Exception e)
         {
-            // Whatever the transaction was about to do, a new connection knows nothing of it.
+            // Discard the connection, so that the next commit starts without the failed transaction's state.
             _file?.Dispose();
             (_file, _wasQuick) = (null, false);
             writes.ForEach(write => write.Committed.TrySetException(e));
@@ -202,7 +202,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         file.Execute("COMMIT");
     }
 
-    /// <summary>Runs a write so that its failure leaves the others of its transaction alone.</summary>
+    /// <summary>Runs a write in a savepoint, so that its failure does not affect the other writes in the transaction.</summary>
     private static void RunApart(SqliteStatements file, Write write)
     {
         file.Execute("SAVEPOINT one");
@@ -212,7 +212,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         }
         catch (Exception e)
         {
-            // Fails when SQLite has given up the whole transaction; then all writes fail.
+            // This throws if SQLite has rolled back the whole transaction, in which case all writes fail.
             file.Execute("ROLLBACK TO one");
             write.Committed.SetException(e);
         }

@@ -5,8 +5,8 @@ using SQLitePCL;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// A statement that gives no rows, run by SQLite's own calls. A <see cref="SqliteCommand"/> looks up each parameter's name and makes a reader every time,
-/// which takes longer than SQLite needs for a row of the journal.
+/// A prepared statement that returns no rows and runs through SQLite's native API. <see cref="SqliteCommand"/> looks up each parameter by name and creates a
+/// reader on every execution, which takes longer than inserting a journal row.
 /// </summary>
 internal sealed class SqliteWrite : IDisposable
 {
@@ -14,27 +14,27 @@ internal sealed class SqliteWrite : IDisposable
     private readonly sqlite3_stmt _statement;
     private readonly int[] _places;
 
-    /// <summary>Parses it.</summary>
-    /// <param name="connection">Open, and waiting for locks by <c>busy_timeout</c>.</param>
-    /// <param name="sql">One statement, whose parameters are named $0, $1, …</param>
-    /// <param name="parameters">How many there are.</param>
-    /// <exception cref="SqliteException">It is no statement of this database.</exception>
+    /// <summary>Prepares the statement.</summary>
+    /// <param name="connection">An open connection that has <c>busy_timeout</c> set.</param>
+    /// <param name="sql">A single statement with parameters named $0, $1, …</param>
+    /// <param name="parameters">The number of parameters.</param>
+    /// <exception cref="SqliteException">The statement is not valid for this database.</exception>
     public SqliteWrite(SqliteConnection connection, string sql, int parameters)
     {
         _database = connection.Handle!;
         Check(raw.sqlite3_prepare_v2(_database, sql, out _statement, out string rest));
         _places = [.. Enumerable.Range(0, parameters).Select(i => raw.sqlite3_bind_parameter_index(_statement, $"${i}"))];
 
-        // SQLite would leave the rest out, and take what is missing for null.
+        // SQLite would silently ignore additional statements and bind missing parameters as NULL.
         if (!string.IsNullOrWhiteSpace(rest) || _places.Contains(0) || raw.sqlite3_bind_parameter_count(_statement) != parameters)
         {
             _statement.Dispose();
-            throw new ArgumentException($"This is not one statement with {parameters} parameters: {sql}", nameof(sql));
+            throw new ArgumentException($"Expected a single SQL statement with {parameters} parameters: {sql}", nameof(sql));
         }
     }
 
-    /// <summary>Runs it, and returns how many rows it changed.</summary>
-    /// <exception cref="SqliteException">It failed.</exception>
+    /// <summary>Executes the statement and returns the number of changed rows.</summary>
+    /// <exception cref="SqliteException">The statement failed.</exception>
     public int Execute(ReadOnlySpan<object?> parameters)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(parameters.Length, _places.Length);
@@ -50,7 +50,7 @@ internal sealed class SqliteWrite : IDisposable
         }
         finally
         {
-            // Its copies of large values would stay until the next run.
+            // Clear the bindings, or SQLite would retain its copies of large values until the next execution.
             raw.sqlite3_reset(_statement);
             raw.sqlite3_clear_bindings(_statement);
         }
@@ -62,14 +62,14 @@ internal sealed class SqliteWrite : IDisposable
         value switch
         {
             null or DBNull => raw.sqlite3_bind_null(_statement, place),
-            // Given as a string, a text of over 512 bytes ends at its first NUL.
+            // The string overload truncates a value longer than 512 bytes at its first NUL.
             string text when text.Contains('\0', StringComparison.Ordinal) => raw.sqlite3_bind_text(_statement, place, Encoding.UTF8.GetBytes(text)),
             string text => raw.sqlite3_bind_text(_statement, place, text),
             long number => raw.sqlite3_bind_int64(_statement, place, number),
             int number => raw.sqlite3_bind_int64(_statement, place, number),
             double number => raw.sqlite3_bind_double(_statement, place, number),
             byte[] bytes => raw.sqlite3_bind_blob(_statement, place, bytes),
-            _ => throw new ArgumentException($"SQLite has no type for a {value.GetType().Name}.", nameof(value)),
+            _ => throw new ArgumentException($"Unsupported SQLite parameter type: {value.GetType().Name}.", nameof(value)),
         };
 
     private void Check(int result) => SqliteException.ThrowExceptionForRC(result, _database);
