@@ -7,13 +7,13 @@ using Hyperspace.Host.Cli.Net;
 using Hyperspace.Host.Common;
 using Spectre.Console;
 
-var root = new RootCommand("Hyperspace: the gossiping agents protocol. Discover, run, settle, learn, gossip; no server anywhere.")
+var root = new RootCommand("Hyperspace: the gossiping agents protocol. Discover, run, settle, learn and gossip without a central server.")
 {
     CommonOptions.Data,
     CommonOptions.Json,
 };
 
-// These three are there at once: making the other verbs would load what they are made of.
+// These three commands must start quickly. Creating the other commands would load their dependencies.
 switch (args)
 {
     case [NetCommand.Name, ..]:
@@ -32,7 +32,7 @@ switch (args)
         break;
 }
 
-// A word that begins with @ is no file of arguments: people and npm packages are called so.
+// Disable response files, because user handles and npm package names can start with @.
 var parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
 if (parsed.Errors.Count > 0)
 {
@@ -42,7 +42,7 @@ if (parsed.Errors.Count > 0)
             : parsed.CommandResult.Command.Parents.OfType<Command>().Where(c => c != root).Append(parsed.CommandResult.Command).Select(c => c.Name);
     var verb = string.Join(' ', names.Prepend("hyperspace"));
 
-    // The parser lists what is allowed line by line.
+    // The parser lists the allowed values on separate lines. Join them into one line.
     var errors = string.Join(
         ' ',
         parsed.Errors.Select(e => e.Message).Distinct().SelectMany(m => m.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
@@ -53,9 +53,9 @@ if (parsed.Errors.Count > 0)
 
 if (Console.IsOutputRedirected)
 {
-    // What reads it is no terminal: lines are broken nowhere.
+    // The output is not a terminal, so do not wrap lines.
     AnsiConsole.Profile.Width = Print.Unlimited;
 }
 
-// Longer than the host takes to stop: the runtime's own limit of 2 s would cut an ordered stop off.
+// Allow more time than the host needs to stop. The default of 2 s would interrupt a graceful shutdown.
 return await parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = TimeSpan.FromSeconds(20) });

@@ -10,14 +10,14 @@ using Hyperspace.Client;
 namespace Hyperspace.Host.Common;
 
 /// <summary>
-/// The port of the local API, and the file that says where it is. While this process stands by, its connections are carried to the one that runs the peer.
+/// Manages the local API's port and the file that holds its URL. While this process is a follower, connections to the port are forwarded to the leader.
 /// </summary>
-/// <param name="options">The peer's.</param>
-/// <param name="port">The port; 0 for a free one.</param>
-/// <param name="usualPort">The one that needn't be named.</param>
+/// <param name="options">The peer's options.</param>
+/// <param name="port">The port to listen on, or 0 for any free port.</param>
+/// <param name="usualPort">The default API port, which clients use when no port is specified.</param>
 internal sealed class ApiPort(PeerOptions options, int port, int usualPort = PeerOptions.DefaultApiPort) : IAsyncDisposable
 {
-    /// <summary>The file in a data directory that has the number of its process while that one stands by.</summary>
+    /// <summary>The name of the file in the data directory that holds the process id while the process is a follower.</summary>
     public const string StandbyFileName = "standing-by";
 
     private readonly string _standbyFile = Path.Combine(options.DataDirectory, StandbyFileName);
@@ -26,11 +26,11 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
     private ApiForwarder? _usual;
     private bool _isTaken;
 
-    /// <summary>Has connections carried to the process that runs the peer, if the processes listen for each other.</summary>
-    /// <param name="warn">Told when the port can't be had: the peer can still be taken over by then.</param>
+    /// <summary>Marks this process as a follower and, if a cluster listen address is configured, starts forwarding API connections to the leader.</summary>
+    /// <param name="warn">Receives a warning if the port is unavailable. Failover to this process still works in that case.</param>
     public void Forward(Action<string> warn)
     {
-        // Whoever looks here must not take this process for the one that runs the peer, nor find that one by an address from before.
+        // Clients that read this directory must not mistake this process for the leader or use a stale URL.
         PrivateFiles.Write(_standbyFile, Encoding.UTF8.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture)));
         File.Delete(_urlFile);
         if (options.Database is not { Listen: not null, Status: var status })
@@ -47,12 +47,12 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
         catch (CommandException e)
         {
             _isTaken = true;
-            warn($"The peer can't be asked here while this process stands by. {e.Message}");
+            warn($"The API is unavailable on this process while it is a follower. {e.Message}");
         }
     }
 
-    /// <summary>The socket for the API's own server. It was not closed if it was open.</summary>
-    /// <exception cref="CommandException">The port can't be had.</exception>
+    /// <summary>Returns the listening socket for the API server. A socket that was used for forwarding is handed over without being closed.</summary>
+    /// <exception cref="CommandException">The port is unavailable.</exception>
     public async Task<Socket> TakeAsync()
     {
         File.Delete(_standbyFile);
@@ -69,18 +69,18 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
         }
         catch (CommandException) when (_isTaken)
         {
-            // By another process that stands by: the peer is worth more than its usual port, and programs find this one by the file.
+            // Another follower holds the port. Running the peer matters more than the port number, and clients read the URL from the file.
             return Bind(0);
         }
     }
 
-    /// <summary>Tells programs that look into the data directory where the API is.</summary>
+    /// <summary>Writes the API's URL to the data directory so that clients can find it.</summary>
     public void Show(Uri url) => PrivateFiles.Write(_urlFile, Encoding.UTF8.GetBytes(url.ToString()));
 
-    /// <summary>Frees the usual port for a successor, if this process has it beside its own.</summary>
+    /// <summary>Releases the default port for the next leader, if this process holds it in addition to its own port.</summary>
     public ValueTask LeaveUsualPortAsync() => Interlocked.Exchange(ref _usual, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    /// <summary>Ends what is carried; the file is removed.</summary>
+    /// <summary>Stops forwarding and deletes the URL file and the follower marker file.</summary>
     public async ValueTask DisposeAsync()
     {
         await LeaveUsualPortAsync();
@@ -89,7 +89,7 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
         File.Delete(_urlFile);
     }
 
-    /// <summary>The process before may have had the usual port, and clients that know no other come there.</summary>
+    /// <summary>Also listens on the default port. The previous leader may have used it, and some clients connect only to that port.</summary>
     private void TakeUsualPort(IPEndPoint own)
     {
         if (port != usualPort || own.Port == usualPort)
@@ -104,11 +104,14 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
         }
         catch (CommandException)
         {
-            // Another process still has it; one that stands by carries its connections here.
+            // Another process still holds the port. If it is a follower, it forwards its connections here.
         }
     }
 
-    /// <summary>Processes of a cluster on one machine can't all have the usual port. Programs find a free one by the file.</summary>
+    /// <summary>
+    /// Binds the configured port. Cluster processes on one machine cannot share the default port, so they fall back to a free port, which clients read from the
+    /// URL file.
+    /// </summary>
     private Socket Bind()
     {
         try
@@ -135,7 +138,7 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
         catch (SocketException e)
         {
             socket.Dispose();
-            throw new CommandException($"The API's port {port} cannot be used ({e.Message}); name another with --api-port, or 0 for a free one.");
+            throw new CommandException($"Cannot listen on API port {port} ({e.Message}). Pass another port with --api-port, or 0 for a free port.");
         }
     }
 }

@@ -3,7 +3,7 @@ namespace Hyperspace.Host.Common;
 /// <summary>The files that a background peer writes to its data directory.</summary>
 internal static class BackgroundFiles
 {
-    /// <summary>The log's name in the data directory.</summary>
+    /// <summary>The name of the log file in the data directory.</summary>
     public const string LogFileName = "peer.log";
 
     /// <summary>The file that stores the options of the last start.</summary>

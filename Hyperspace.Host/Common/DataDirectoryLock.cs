@@ -1,25 +1,25 @@
 namespace Hyperspace.Host.Common;
 
-/// <summary>One process per data directory: two would share a journal.</summary>
+/// <summary>An exclusive lock on a data directory, which prevents two processes from sharing a journal.</summary>
 internal sealed class DataDirectoryLock : IDisposable
 {
-    /// <summary>The file that is locked; it stays when the process has ended.</summary>
+    /// <summary>The name of the lock file. The file remains after the process exits.</summary>
     public const string FileName = "lock";
 
     private const int WindowsSharingViolation = 32;
     private const int LinuxWouldBlock = 11;
     private const int BsdWouldBlock = 35;
 
-    /// <summary>What a peer ends with that finds another one on its data directory.</summary>
+    /// <summary>The exit code of a peer whose data directory is locked by another process.</summary>
     public const int ExitCode = 3;
 
     private readonly FileStream _file;
 
     private DataDirectoryLock(FileStream file) => _file = file;
 
-    /// <summary>Takes the lock of a data directory until it is disposed.</summary>
-    /// <exception cref="CommandException">Another process holds it.</exception>
-    /// <exception cref="IOException">The lock file cannot be made.</exception>
+    /// <summary>Locks a data directory until the returned object is disposed.</summary>
+    /// <exception cref="CommandException">Another process holds the lock.</exception>
+    /// <exception cref="IOException">The lock file cannot be created.</exception>
     public static DataDirectoryLock Take(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, FileName);
@@ -29,7 +29,7 @@ internal sealed class DataDirectoryLock : IDisposable
         }
         catch (IOException e) when (IsHeldByAnother(e))
         {
-            throw new CommandException($"Another peer runs on {dataDirectory}; stop it, or name another directory with --data.", exitCode: ExitCode);
+            throw new CommandException($"Another peer is already running in {dataDirectory}. Stop it, or pass another directory with --data.", exitCode: ExitCode);
         }
     }
 

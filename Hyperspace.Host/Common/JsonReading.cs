@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Hyperspace.Host.Common;
 
-/// <summary>Reads JSON of an unknown shape: what isn't there, or is something else, is null or empty.</summary>
+/// <summary>Helpers for reading JSON of unknown shape. A value that is missing or has the wrong type yields null or an empty result.</summary>
 internal static class JsonReading
 {
     public static JsonElement? Member(this JsonElement element, string name) =>
@@ -27,7 +27,7 @@ internal static class JsonReading
             ? time
             : null;
 
-    /// <summary>The texts of a message's content: a string, or blocks of which some have a text.</summary>
+    /// <summary>Returns the text of a message's content, which is either a string or a list of blocks whose texts are joined.</summary>
     public static string Texts(this JsonElement? content) =>
         content switch
         {

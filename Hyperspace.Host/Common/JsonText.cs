@@ -3,7 +3,9 @@ using System.Text.Json;
 
 namespace Hyperspace.Host.Common;
 
-/// <summary>How JSON is written where it is no part of an HTML page: quotes and letters stay readable.</summary>
+/// <summary>
+/// Serializer options for JSON that is not embedded in HTML. Quotes and non-ASCII letters stay readable instead of being written as Unicode escapes.
+/// </summary>
 internal static class JsonText
 {
     public static JsonSerializerOptions Plain { get; } = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

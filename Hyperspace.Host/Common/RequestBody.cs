@@ -6,21 +6,24 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace Hyperspace.Host.Common;
 
 /// <summary>
-/// Reads the bodies of HTTP requests, bounded. One that is too large is refused when that is known, and Kestrel takes in and
-/// discards what is still on its way (for at most five seconds): a client that is in the middle of sending reads the refusal,
-/// where a connection closed at once would show it a broken pipe.
+/// Reads HTTP request bodies up to a size limit. An oversized body is rejected as soon as it is detected, and Kestrel drains the remainder for up to five
+/// seconds. A client that is still sending can then read the error response instead of getting a broken pipe.
 /// </summary>
 internal static class RequestBody
 {
-    /// <summary>How much of a body is taken in and discarded before its connection is closed, in bytes, the framing of chunks included.</summary>
+    /// <summary>The maximum number of body bytes to read and discard before closing the connection, including chunk framing.</summary>
     public const int MaxDiscarded = 16 * 1024 * 1024;
 
     private const int PieceBytes = 64 * 1024;
 
-    /// <summary>Leaves it to <see cref="ReadAsync"/> to refuse bodies, up to <see cref="MaxDiscarded"/>.</summary>
+    /// <summary>
+    /// Sets Kestrel's body size limit to <see cref="MaxDiscarded"/>, so that <see cref="ReadAsync"/> handles oversized bodies below that limit.
+    /// </summary>
     public static void DiscardBodiesThatAreTooLarge(this KestrelServerLimits limits) => limits.MaxRequestBodySize = MaxDiscarded;
 
-    /// <summary>The body; or the status to refuse it with, when it has more than <paramref name="maxBytes"/> or stopped coming.</summary>
+    /// <summary>
+    /// Reads the request body. Returns a null body and an HTTP error status if the body exceeds <paramref name="maxBytes"/> or the client stops sending.
+    /// </summary>
     public static async Task<(MemoryStream? Body, HttpStatusCode Refused)> ReadAsync(HttpRequest request, int maxBytes, CancellationToken cancellationToken)
     {
         if (request.ContentLength > maxBytes)

@@ -2,11 +2,13 @@ using System.Diagnostics;
 
 namespace Hyperspace.Host.Common;
 
-/// <summary>This program, started once more.</summary>
+/// <summary>Builds the command line that starts another instance of this program.</summary>
 internal static class SelfProcess
 {
-    /// <summary>The file to run and the arguments that come first: this process is the program itself, or dotnet or a test host that has loaded it.</summary>
-    /// <param name="other">The <c>hyperspace.dll</c> of another build, or its program when that needs no .NET installed; null: this one.</param>
+    /// <summary>
+    /// Returns the executable and its leading arguments. The current process may be the program itself, or dotnet or a test host that loaded it.
+    /// </summary>
+    /// <param name="other">The path of another build's <c>hyperspace.dll</c> or self-contained executable, or null for this build.</param>
     public static (string File, IReadOnlyList<string> Arguments) Command(string? other = null)
     {
         var program = typeof(SelfProcess).Assembly;
@@ -15,7 +17,7 @@ internal static class SelfProcess
             : ("dotnet", [other ?? program.Location]);
     }
 
-    /// <summary>How to start it with arguments.</summary>
+    /// <summary>Creates the start info that runs this program, or another build, with the given arguments.</summary>
     public static ProcessStartInfo With(IEnumerable<string> arguments, string? other = null)
     {
         var (file, first) = Command(other);

@@ -2,10 +2,12 @@ using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Host.Common;
 
-/// <summary>What this program's web servers have in common.</summary>
+/// <summary>Setup that is shared by the program's web servers.</summary>
 internal static class WebServer
 {
-    /// <summary>Begins a server that does not watch its settings files: that would go through all folders below the working directory.</summary>
+    /// <summary>
+    /// Creates a web application builder with configuration reload disabled, because the file watcher would scan every folder below the working directory.
+    /// </summary>
     public static WebApplicationBuilder CreateBuilder() =>
         WebApplication.CreateSlimBuilder(new WebApplicationOptions { Args = ["--hostBuilder:reloadConfigOnChange=false"] });
 }

@@ -17,21 +17,26 @@ using TraceActivity = System.Diagnostics.Activity;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>The HTTP surface: POST <c>/rpc</c>, WebSocket <c>/ws</c>, GET <c>/metrics</c>, <c>/healthz</c> and <c>/readyz</c>; on loopback only.</summary>
+/// <summary>
+/// The local API's HTTP endpoints: POST <c>/rpc</c>, WebSocket <c>/ws</c>, and GET <c>/metrics</c>, <c>/healthz</c> and <c>/readyz</c>. They are served on
+/// loopback only.
+/// </summary>
 internal static class ApiServer
 {
     private static readonly string[] Reading = [HttpMethods.Get, HttpMethods.Head];
 
-    /// <summary>Serves it, and guards what is mapped after it.</summary>
-    /// <param name="app">The server.</param>
-    /// <param name="token">What callers show.</param>
-    /// <param name="startWait">How long calls wait for a peer that has not started yet; then, or with zero at once, they are refused.</param>
+    /// <summary>Maps the API's endpoints and adds the access checks, which also apply to endpoints that are mapped later.</summary>
+    /// <param name="app">The web application.</param>
+    /// <param name="token">The bearer token that callers must send.</param>
+    /// <param name="startWait">
+    /// The maximum time that a call waits for the peer to finish starting before it is rejected. Zero rejects such calls immediately.
+    /// </param>
     public static void MapApi(this WebApplication app, ApiToken token, TimeSpan startWait)
     {
         app.Use(RequestTraces.OfAgentsAsync);
         app.UseWebSockets(new WebSocketOptions { KeepAliveInterval = TimeSpan.FromSeconds(30) });
 
-        // Not by each request's services: to ask for those makes a scope.
+        // Resolve from the root provider, because accessing a request's services creates a scope.
         var (peer, dispatcher) = (Later<PeerHealth>(app), Later<JsonRpcDispatcher>(app));
         var stopping = app.Lifetime.ApplicationStopping;
         app.Use((context, next) => Guard(context, next, token, peer.Value, startWait));
@@ -42,7 +47,7 @@ internal static class ApiServer
         });
         app.MapMethods("/readyz", Reading, (PeerHealth health) => Answer(new { Status = health.HasStarted ? "ready" : "starting" }, health.HasStarted));
 
-        // Asked for by itself, so that nothing of it is loaded before.
+        // Resolve on demand, so that the metrics code is not loaded before the first request.
         app.MapGet(MetricsEndpoint.Path, context => context.RequestServices.GetRequiredService<MetricsEndpoint>().ServeAsync(context));
         app.MapPost("/rpc", context => ServePostAsync(context, dispatcher.Value, stopping));
         app.Map("/ws", ServeSocketAsync);
@@ -54,8 +59,10 @@ internal static class ApiServer
     private static IResult Answer(object status, bool isWell) =>
         Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isWell ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
 
-    /// <summary>Host and Origin must be local (DNS rebinding, hostile pages); all but how the peer does, cards of A2A and the dashboard's files needs the
-    /// token, and a peer that has started.</summary>
+    /// <summary>
+    /// Requires a local Host and Origin, to block DNS rebinding and malicious pages. Also requires the token and a started peer, except for health checks and
+    /// the dashboard's files. A2A agent cards do not require the token.
+    /// </summary>
     private static async Task Guard(HttpContext context, RequestDelegate next, ApiToken token, PeerHealth health, TimeSpan startWait)
     {
         if (!IsLocal(context.Request.Host.Host) || !OriginIsLocal(context.Request.Headers.Origin.ToString()))
@@ -80,7 +87,7 @@ internal static class ApiServer
             await RefuseAsync(
                 context,
                 HttpStatusCode.Unauthorized,
-                "Send 'Authorization: Bearer TOKEN'; the token is in the file api-token of the data directory."
+                "Missing or invalid token. Send 'Authorization: Bearer TOKEN' with the token from the api-token file in the data directory."
             );
             return;
         }
@@ -88,7 +95,7 @@ internal static class ApiServer
         if (!health.HasStarted && !await health.StartsWithinAsync(startWait, context.RequestAborted))
         {
             context.Response.Headers.RetryAfter = "5";
-            await RefuseAsync(context, HttpStatusCode.ServiceUnavailable, "The peer is starting; /readyz tells when it has.");
+            await RefuseAsync(context, HttpStatusCode.ServiceUnavailable, "The peer is still starting. Poll /readyz until it returns 200.");
             return;
         }
 
@@ -100,7 +107,7 @@ internal static class ApiServer
         var (body, refused) = await RequestBody.ReadAsync(context.Request, ApiLimits.RequestBytes, context.RequestAborted);
         if (body is null)
         {
-            await RefuseAsync(context, refused, $"A request has at most {ApiLimits.RequestBytes} bytes, and comes without long breaks.");
+            await RefuseAsync(context, refused, $"The request body exceeds {ApiLimits.RequestBytes} bytes or timed out.");
             return;
         }
 
@@ -120,7 +127,7 @@ internal static class ApiServer
 
         context.Response.ContentType = "application/json";
 
-        // Without a length the answer is chunked, and its end is a packet of its own.
+        // Without a content length, the response is chunked and the final chunk costs an extra packet.
         context.Response.ContentLength = reply.Length;
         await context.Response.BodyWriter.WriteAsync(reply);
     }
@@ -129,19 +136,19 @@ internal static class ApiServer
     {
         if (!context.WebSockets.IsWebSocketRequest)
         {
-            await RefuseAsync(context, HttpStatusCode.UpgradeRequired, "/ws speaks WebSocket; POST calls to /rpc.");
+            await RefuseAsync(context, HttpStatusCode.UpgradeRequired, "/ws requires a WebSocket connection. Send HTTP POST requests to /rpc.");
             return;
         }
 
-        // A page that was let in by a link is, until its session ends; a program with the token stays.
+        // A dashboard connection closes when its session expires. A connection that uses the token does not expire.
         var end = DashboardEndpoint.SocketEnd(context);
         using var session = new CancellationTokenSource(end is null ? Timeout.InfiniteTimeSpan : end.Value - time.GetUtcNow(), time);
 
-        // The server waits for requests when it stops, and such a one has no end of its own.
+        // On shutdown the server waits for open requests, and a WebSocket request never ends by itself.
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(session.Token, context.RequestAborted, lifetime.ApplicationStopping);
         using var socket = await context.WebSockets.AcceptWebSocketAsync(end is null ? null : DashboardEndpoint.Protocol);
 
-        // Calls are traces of their own, not parts of a request that lasts for days.
+        // Each call starts its own trace instead of joining the trace of a request that can last for days.
         TraceActivity.Current = null;
         using var client = new SocketClient(socket, ended.Token);
         await client.RunAsync(dispatcher);
@@ -155,7 +162,7 @@ internal static class ApiServer
             return header["Bearer ".Length..].Trim();
         }
 
-        // Where the clients of LangGraph put their key.
+        // LangGraph clients send their key in this header.
         if (request.Path.StartsWithSegments(AgentProtocolEndpoint.Base))
         {
             return request.Headers["X-Api-Key"].ToString();
@@ -169,7 +176,7 @@ internal static class ApiServer
 
     private static bool OriginIsLocal(string origin) => origin.Length == 0 || (Uri.TryCreate(origin, UriKind.Absolute, out var uri) && IsLocal(uri.Host));
 
-    // A picture of any page asks without an Origin; browsers say where it stands.
+    // Any web page can trigger an image request, which has no Origin header. Browsers report its source in Sec-Fetch-Site.
     private static bool IsFromPage(HttpRequest request) => request.Headers["Sec-Fetch-Site"].ToString() is "cross-site" or "same-site";
 
     private static Task RefuseAsync(HttpContext context, HttpStatusCode status, string message)

@@ -13,31 +13,31 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Shares the work of the process that runs the peer while this one stands by: joins the cluster that the database names, and the next one when that has ended
-/// (ADR-0060).
+/// Shares the leader's work while this process is a follower. Joins the Akka cluster that is registered in the database, and joins the next leader's cluster
+/// after a failover (ADR-0060).
 /// </summary>
-/// <param name="options">This process's, with a database and an address to listen on.</param>
-/// <param name="log">What the member logs.</param>
-/// <param name="tell">Told why it does not join, in a sentence.</param>
+/// <param name="options">This process's options, which must include a database and a listen address.</param>
+/// <param name="log">The member's logging settings.</param>
+/// <param name="tell">Receives a message that explains why the process cannot join.</param>
 internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action<string> tell) : IAsyncDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
 
-    // A new gateway needs the processor first. A member that is removed again and again disturbs the calls of its shards each time.
+    // A new gateway needs the CPU first. Also, each removal of a member disrupts the calls on its shards, so repeated joins back off.
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(5);
     private readonly ProcessStatus _status = options.Database!.Status;
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
 
-    /// <summary>The member's services while it is in a cluster, for tests.</summary>
+    /// <summary>The member's services while it is in a cluster, or null otherwise. Used by tests.</summary>
     internal IServiceProvider? Services { get; private set; }
 
-    /// <summary>Begins, once.</summary>
+    /// <summary>Starts the join loop in the background. Call this method only once.</summary>
     public void Begin() => _running = Task.Run(RunAsync);
 
-    /// <summary>Leaves, and waits until its port is free. Its shards are handed over if their gateway goes on.</summary>
-    /// <param name="hasTermEnded">Whether the gateway is known to run the peer no more.</param>
+    /// <summary>Leaves the cluster and waits until the member's port is free. If the gateway is still running, the member's shards are handed over.</summary>
+    /// <param name="hasTermEnded">Whether the gateway is known to be no longer the leader.</param>
     public async Task StopAsync(bool hasTermEnded)
     {
         _status.ActiveGateway = hasTermEnded ? null : _status.ActiveGateway;
@@ -51,7 +51,10 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         _stop.Dispose();
     }
 
-    /// <summary>Where the process that runs the peer founds its cluster; null: it has none. It runs the peer all the same when it can't listen.</summary>
+    /// <summary>
+    /// Returns the endpoint on which the leader forms its Akka cluster, or null if none is configured or the endpoint cannot be bound. The leader then runs the
+    /// peer without members.
+    /// </summary>
     public static ClusterEndpoint? GatewayEndpoint(DatabaseOptions database, Action<string> tell)
     {
         if (database.Listen is not { } listen)
@@ -61,14 +64,14 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
         if (WhyNotAt(EndpointOf(listen)) is { } problem)
         {
-            tell($"{problem} Until then this process does all the work.");
+            tell($"{problem} Until then, this process does all the work.");
             return null;
         }
 
         return EndpointOf(listen);
     }
 
-    /// <summary>Shows the cluster of a peer that has started, if it has one, to those that stand by.</summary>
+    /// <summary>Publishes a started peer's Akka cluster address, if it has one, so that followers can join.</summary>
     public static void Invite(PeerOptions gateway, ActorSystem system)
     {
         if (gateway is { Cluster: not null, Database: { } database })
@@ -78,10 +81,12 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
     }
 
-    /// <summary>Where a process listens for Akka: beside its other port, or on a free one, too.</summary>
+    /// <summary>Returns the endpoint for Akka remoting. Its port is the cluster listen port plus one, or a free port if the listen port is 0.</summary>
     private static ClusterEndpoint EndpointOf(ClusterEndpoint listen) => listen.Port == 0 ? listen : listen with { Port = listen.Port + 1 };
 
-    /// <summary>Why nothing can listen there, in a sentence; null: it can. Akka would fail the whole start.</summary>
+    /// <summary>
+    /// Returns an error message if the endpoint cannot be bound, or null if it can. Without this check, a bind failure in Akka would abort the whole startup.
+    /// </summary>
     private static string? WhyNotAt(ClusterEndpoint endpoint)
     {
         try
@@ -91,8 +96,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
         catch (SocketException e)
         {
-            return $"Processes can't reach this one at {endpoint.Host}:{endpoint.Port}: {e.Message}. "
-                + "Name another address with --cluster-listen; its port and the next one are used.";
+            return $"Cannot listen for cluster processes on {endpoint.Host}:{endpoint.Port}: {e.Message}. Pass another address with --cluster-listen. "
+                + $"Both its port and the next port must be free.";
         }
     }
 
@@ -116,7 +121,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             var problem = Objection(gateway) ?? await TryServeAsync(gateway);
             if (problem is not null && problem != said && _status.ActiveGateway == gateway)
             {
-                tell($"This process only stands by, and does not share the work. {problem}");
+                tell($"This follower remains available for failover but does not share the leader's work. {problem}");
             }
 
             (former, said) = (gateway, problem);
@@ -124,7 +129,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
     }
 
-    /// <summary>False when it is to stop, or another gateway than <paramref name="gateway"/> is there.</summary>
+    /// <summary>Waits for the given time. Returns false if the member is stopping or the active gateway is no longer <paramref name="gateway"/>.</summary>
     private async Task<bool> PauseAsync(TimeSpan pause, GatewayEntry? gateway = null)
     {
         for (var left = pause; left > TimeSpan.Zero && IsWanted(); left -= Look)
@@ -138,16 +143,17 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     private string? Objection(GatewayEntry gateway) =>
-        gateway.Build != MemberExtensions.Build ? "It is of another build than the one that runs the peer; it joins when both are the same."
+        gateway.Build != MemberExtensions.Build ? "This process runs a different build than the leader and will join when both run the same build."
         : gateway.Settings != MemberExtensions.SettingsOf(options)
-            ? "Its --chains, --max-credit, --profile or rule for failed calls differs from the one that runs the peer; give all processes the same."
+            ? "The --chains, --max-credit, --profile or failed-call policy of this process differs from the leader's. "
+                + "Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
-            ? "It listens on loopback, where other machines can't reach it; name its address with --cluster-listen."
+            ? "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen."
         : WhyNotAt(EndpointOf(options.Database.Listen));
 
     private static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Is a member until the cluster ends for it; returns why it could not be.</summary>
+    /// <summary>Runs as a cluster member until the membership ends. Returns an error message if it fails, or null otherwise.</summary>
     private async Task<string?> TryServeAsync(GatewayEntry gateway)
     {
         try
@@ -157,17 +163,17 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
         catch (Exception e) when (e is TimeoutException or ActorNotFoundException or AskTimeoutException)
         {
-            return $"It could not join {Address.Parse(gateway.Address).HostPort()}; see that each process can reach that port of the others.";
+            return $"Failed to join the cluster at {Address.Parse(gateway.Address).HostPort()}. Check that all processes can reach each other on that port.";
         }
         catch (OperationCanceledException)
         {
-            // It was stopped, or the gateway was, while it joined.
+            // The member or the gateway stopped during the join.
             return null;
         }
         catch (Exception e)
         {
-            // Whatever it is, this process must be able to take the peer over.
-            return $"It tries again later: {e.GetBaseException().Message}";
+            // Catch everything, because this process must remain available for failover.
+            return $"Joining the cluster failed and will be retried: {e.GetBaseException().Message}";
         }
     }
 
@@ -185,7 +191,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         (Services, _status.IsMember) = (null, false);
         if (_status.ActiveGateway != gateway && CoordinatedShutdown.Get(system).ShutdownReason is null)
         {
-            // Nobody would take its shards, and it would wait for that.
+            // No node is left to receive the shards, so a graceful leave would keep waiting for the handover.
             Cluster.Get(system).Down(Cluster.Get(system).SelfAddress);
         }
 
@@ -199,11 +205,11 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         log.AddTo(builder.Logging);
 
-        // Signals are the process's, which stops this when it has to.
+        // The process handles signals itself and stops this host when necessary.
         builder.Services.AddSingleton<IHostLifetime, NoSignals>();
         if (TelemetrySettings.Read(Environment.GetEnvironmentVariable, _ => { }) is { Any: true } telemetry)
         {
-            // The peer's metrics are the gateway's.
+            // Only the gateway exports the peer's metrics.
             TelemetryExport.AddTo(builder.Services, telemetry with { Metrics = null });
         }
 

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>Saves copies of the peer's files for its successor, once a second, and once more at the end.</summary>
+/// <summary>Copies the peer's files to the database for the next leader, once per second and once more on shutdown.</summary>
 internal sealed partial class FileSaver : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -40,7 +40,7 @@ internal sealed partial class FileSaver : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The end.
+            // Shutting down.
         }
     }
 
@@ -53,7 +53,7 @@ internal sealed partial class FileSaver : IAsyncDisposable
         }
         catch (FileNotFoundException)
         {
-            // It was deleted just now, which the next look sees.
+            // The file was just deleted. The next pass detects the deletion.
         }
         catch (Exception e) when (e is DbException or IOException or TimeoutException)
         {
@@ -66,6 +66,6 @@ internal sealed partial class FileSaver : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(EventId = 4006, Level = LogLevel.Warning, Message = "Files were not copied for the processes that stand by: {Reason}")]
+    [LoggerMessage(EventId = 4006, Level = LogLevel.Warning, Message = "Failed to copy the peer's files to the database for failover: {Reason}")]
     private partial void LogFailed(string reason);
 }

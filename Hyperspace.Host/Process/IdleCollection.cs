@@ -1,26 +1,30 @@
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Gives the system back the memory that a start or much work took, once the peer is idle. By itself the runtime collects only when it needs more.
+/// Runs a garbage collection when the peer is idle, to return memory used during startup or heavy load to the operating system. The runtime itself collects
+/// only when it needs more memory.
 /// </summary>
 internal sealed class IdleCollection : IDisposable
 {
-    /// <summary>The first collection comes so long after the start.</summary>
+    /// <summary>The delay between startup and the first garbage collection.</summary>
     public static readonly TimeSpan AfterStart = TimeSpan.FromSeconds(5);
 
-    /// <summary>How often it looks at what was allocated.</summary>
+    /// <summary>The interval between checks of the allocated bytes.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    /// <summary>Idle intervals in a row before a collection: sessions have left memory by then.</summary>
+    /// <summary>The number of consecutive idle intervals before a garbage collection. Sessions have been passivated by then.</summary>
     public const int IdleIntervals = 5;
 
-    /// <summary>An idle peer allocates less in an interval, in bytes: some fifty calls.</summary>
+    /// <summary>The bytes allocated per interval below which the peer counts as idle. This is about 50 calls.</summary>
     public const long IdleBytes = 4 << 20;
 
-    /// <summary>Allocated bytes since the last collection that make another one worth its time.</summary>
+    /// <summary>The minimum number of bytes allocated since the last garbage collection that justifies another collection.</summary>
     public const long WorkBytes = 64 << 20;
 
-    /// <summary>A larger heap is collected only in the background, in bytes: a call that comes during <see cref="Collect"/> waits for it.</summary>
+    /// <summary>
+    /// The maximum heap size for a blocking collection, in bytes. Larger heaps are collected only in the background, because <see cref="Collect"/> blocks
+    /// incoming calls.
+    /// </summary>
     public const long MaxHeapBytes = 128 << 20;
 
     private readonly Func<(long Allocated, long Heap)> _measure;
@@ -32,21 +36,21 @@ internal sealed class IdleCollection : IDisposable
     private int _idle;
     private bool _isHeapKnown;
 
-    /// <summary>Watches this process.</summary>
+    /// <summary>Creates a collector that monitors the current process.</summary>
     public IdleCollection(TimeProvider time)
         : this(time, () => (GC.GetTotalAllocatedBytes(), GC.GetTotalMemory(forceFullCollection: false)), Collect, CollectInBackground) { }
 
     /// <param name="time">The clock.</param>
-    /// <param name="measure">Bytes that were ever allocated, and bytes of the heap.</param>
-    /// <param name="collect">Collects.</param>
-    /// <param name="collectInBackground">Finds out how much of the heap is garbage.</param>
+    /// <param name="measure">Returns the total bytes allocated so far and the current heap size in bytes.</param>
+    /// <param name="collect">Runs a blocking garbage collection.</param>
+    /// <param name="collectInBackground">Starts a background collection, which reveals how much of the heap is garbage.</param>
     public IdleCollection(TimeProvider time, Func<(long Allocated, long Heap)> measure, Action collect, Action collectInBackground)
     {
         (_measure, _collect, _collectInBackground) = (measure, collect, collectInBackground);
         _timer = time.CreateTimer(_ => Look(), null, AfterStart, Interval);
     }
 
-    /// <summary>Collects all, and keeps nothing in reserve. Every thread waits meanwhile.</summary>
+    /// <summary>Runs a full, compacting garbage collection and releases all unused memory. Blocks all threads while it runs.</summary>
     public static void Collect() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 
     public void Dispose() => _timer.Dispose();

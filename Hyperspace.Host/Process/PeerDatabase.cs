@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>The database of a peer that runs: the right to run it, and copies of its files for the process that comes after.</summary>
+/// <summary>The leader's handle on the peer's database. Holds the leader lease and copies the peer's files to the database for the next leader.</summary>
 internal sealed class PeerDatabase : IAsyncDisposable
 {
     private readonly DatabaseLease _lease;
@@ -18,15 +18,15 @@ internal sealed class PeerDatabase : IAsyncDisposable
     private PeerDatabase(DatabaseLease lease, DatabaseOptions options, string dataDirectory) =>
         (_lease, Options, _dataDirectory) = (lease, options, dataDirectory);
 
-    /// <summary>The database, with the term of this process.</summary>
+    /// <summary>The database options, including this process's term.</summary>
     public DatabaseOptions Options { get; }
 
-    /// <summary>Ends when another process runs the peer.</summary>
+    /// <summary>A task that completes when another process becomes the leader.</summary>
     public Task Lost => _lease.Lost;
 
-    /// <summary>Waits until this process may run the peer; null when its journals are files.</summary>
-    /// <exception cref="DatabaseException">The database can't be used.</exception>
-    /// <exception cref="CommandException">The journals are in a database, and none is named.</exception>
+    /// <summary>Waits until this process becomes the leader. Returns null if the peer stores its journals in files instead of a database.</summary>
+    /// <exception cref="DatabaseException">The database cannot be used.</exception>
+    /// <exception cref="CommandException">The journals are in a database, but no database is configured.</exception>
     public static async Task<PeerDatabase?> OpenAsync(PeerOptions options, Action<PeerMember?>? standingBy, CancellationToken cancellationToken)
     {
         var mark = Path.Combine(options.DataDirectory, DatabaseOptions.MarkFile);
@@ -35,9 +35,9 @@ internal sealed class PeerDatabase : IAsyncDisposable
             return !File.Exists(mark)
                 ? null
                 : throw new CommandException(
-                    $"The journals of this peer are in {await File.ReadAllTextAsync(mark, cancellationToken)}; "
-                        + "name it with --database or HYPERSPACE_DATABASE, and the cluster with --cluster if it has one. "
-                        + $"Only if this peer runs nowhere else, and is to begin without its money and sessions, delete {mark}."
+                    $"This peer's journals are stored in {await File.ReadAllTextAsync(mark, cancellationToken)}, but no database is configured. Pass "
+                        + $"it with --database or HYPERSPACE_DATABASE, and add --cluster if the peer belongs to a cluster. "
+                        + $"To start without the peer's money and sessions, delete {mark}, but only if the peer is not running anywhere else."
                 );
         }
 
@@ -50,7 +50,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
 
         database = database with { Formats = PeerFormats.All, ImportStores = replicas.MoveInto };
 
-        // Files that have a history of their own are not overwritten before it is known that the database's is the right one.
+        // Local files with their own history must not be overwritten until the database's history is confirmed to be the right one.
         var lease = await TakeAsync(database, options.DataDirectory, hadDatabase ? replicas : null, standingBy, cancellationToken);
         try
         {
@@ -66,16 +66,16 @@ internal sealed class PeerDatabase : IAsyncDisposable
         }
     }
 
-    /// <summary>Begins to copy the peer's files, until <see cref="StopSavingAsync"/>.</summary>
+    /// <summary>Starts copying the peer's files to the database periodically, until <see cref="StopSavingAsync"/> is called.</summary>
     public void SaveFiles(ILogger logger) => _saver = new FileSaver(new FileCopies(Options, _dataDirectory), logger);
 
-    /// <summary>Copies them for the last time: they are closed.</summary>
+    /// <summary>Stops the periodic copying and makes a final copy. Call this method after the peer's files are closed.</summary>
     public ValueTask StopSavingAsync() => _saver?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    /// <summary>Lets another process run the peer.</summary>
+    /// <summary>Releases the lease so that another process can become the leader.</summary>
     public ValueTask DisposeAsync() => _lease.DisposeAsync();
 
-    /// <summary>Waits for the lease, and keeps the files of the stores up with the database meanwhile.</summary>
+    /// <summary>Waits for the leader lease, and keeps the local store files in sync with the database in the meantime.</summary>
     private static async Task<DatabaseLease> TakeAsync(
         DatabaseOptions database,
         string dataDirectory,

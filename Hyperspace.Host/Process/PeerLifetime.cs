@@ -5,7 +5,7 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Starts a peer after the web server of its API, which tells from the beginning how far it is, and stops it after the server: first no more calls.
+/// Starts the peer's services after the API server, so that the server can report startup progress. Stops them after the server has stopped accepting calls.
 /// </summary>
 internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycleService
 {
@@ -13,7 +13,7 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
     private readonly Stack<IHostedService> _started = new();
     private Task _actorSystem = Task.CompletedTask;
 
-    /// <summary>Takes what <paramref name="add"/> adds to be started with the host, and starts it with the peer.</summary>
+    /// <summary>Calls <paramref name="add"/> and moves the hosted services that it registers from the host's lifetime to the peer's lifetime.</summary>
     public static void AddTo(IServiceCollection services, Action<IServiceCollection> add)
     {
         var others = services.Where(IsHosted).ToHashSet();
@@ -38,7 +38,7 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
             await service.StartAsync(cancellationToken);
             _started.Push(service);
 
-            // The first is the network, which does without.
+            // The first service is the network, which does not need the actor system.
             await _actorSystem;
         }
     }
@@ -54,7 +54,7 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
             }
             catch (Exception e)
             {
-                // The others are stopped all the same.
+                // Keep stopping the remaining services.
                 failures.Add(e);
             }
         }
@@ -65,7 +65,7 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
         }
     }
 
-    /// <summary>Makes the actor system, still without actors, beside the web server and the network.</summary>
+    /// <summary>Creates the actor system, without actors, while the web server and the network start.</summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         _actorSystem = Task.Run(services.GetRequiredService<ActorSystem>, cancellationToken);

@@ -33,8 +33,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// A whole peer in this process: identity, network, actors and the local API. Stopping goes the other way round: no
-/// more calls, leave the cluster (journals are flushed as their actors stop), close the streams.
+/// Runs a complete peer in this process: identity, network, actors and the local API. Shutdown runs in reverse order: the peer stops accepting calls, leaves
+/// the cluster (actors flush their journals as they stop), and closes its streams.
 /// </summary>
 internal sealed partial class PeerProcess : IAsyncDisposable
 {
@@ -70,27 +70,27 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
     public string TokenFile { get; }
 
-    /// <summary>Where it sells its tools; null when it does not.</summary>
+    /// <summary>The URL at which the peer sells its tools over HTTP, or null if HTTP sales are disabled.</summary>
     public Uri? PayUrl => _pay?.Url;
 
-    /// <summary>Where other actor systems reach it; null when they do not.</summary>
+    /// <summary>The address at which other actor systems reach the peer, or null if remoting is disabled.</summary>
     public string? RemoteAddress => _app.Services.GetRequiredService<RemoteAccess>().Address;
 
-    /// <summary>Whether it stopped because another process has taken the peer over.</summary>
+    /// <summary>Whether the peer stopped because another process became the leader.</summary>
     public bool IsReplaced => _database is { Lost.IsCompleted: true };
 
-    /// <summary>Its services, for tests.</summary>
+    /// <summary>The peer's service provider. Used by tests.</summary>
     internal IServiceProvider Services => _app.Services;
 
-    /// <summary>The methods of its local API.</summary>
+    /// <summary>The methods of the peer's local API.</summary>
     public IReadOnlyCollection<ApiMethod> Methods => _app.Services.GetRequiredService<JsonRpcDispatcher>().Methods;
 
-    /// <summary>Starts a peer that logs as the environment says.</summary>
+    /// <summary>Starts a peer with logging configured from environment variables.</summary>
     public static Task<PeerProcess> StartAsync(PeerOptions options, int apiPort, CancellationToken cancellationToken) =>
         StartAsync(options, apiPort, LogSettings.FromEnvironment(), cancellationToken);
 
-    /// <summary>Starts a peer; one of a cluster first waits until no other process runs it.</summary>
-    /// <exception cref="CommandException">It cannot start; the message says what to do.</exception>
+    /// <summary>Starts a peer. In a cluster, first waits until this process becomes the leader.</summary>
+    /// <exception cref="CommandException">The peer cannot start. The message includes the remedy.</exception>
     public static async Task<PeerProcess> StartAsync(
         PeerOptions options,
         int apiPort,
@@ -110,7 +110,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             {
                 if (UnfilledDirectory.Is(options.DataDirectory))
                 {
-                    throw new CommandException($"A restore into {options.DataDirectory} was broken off. Run 'hyperspace restore' again: it begins anew.");
+                    throw new CommandException($"A restore into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to restart it from the beginning.");
                 }
 
                 database = await PeerDatabase.OpenAsync(options, StandBy, cancellationToken);
@@ -137,7 +137,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new CommandException("The peer was stopped while it started.");
+            throw new CommandException("The peer was stopped during startup.");
         }
         catch (Exception e) when (StartFailure.Explain(options, e) is { } reason)
         {
@@ -145,7 +145,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs until the token, SIGTERM or Ctrl-C, or until another process has taken the peer over, then stops in order.</summary>
+    /// <summary>Runs the peer until cancellation, SIGTERM, Ctrl-C or loss of leadership, then shuts down gracefully.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -173,7 +173,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             await _app.StopAsync(CancellationToken.None);
         }
 
-        // Another process may go on from here.
+        // From this point, another process can become the leader.
         _database?.Options.Status.Gateway = null;
         await _port.LeaveUsualPortAsync();
         await (_database?.StopSavingAsync() ?? ValueTask.CompletedTask);
@@ -183,7 +183,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         await _app.DisposeAsync();
         await _ending;
 
-        // Whoever waits for the end of this process looks whether its address is gone.
+        // Clients that wait for this process to exit check whether its URL file is gone.
         await _port.DisposeAsync();
         _lock.Dispose();
     }
@@ -199,7 +199,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     {
         var token = ApiToken.LoadOrCreate(options.DataDirectory);
 
-        // Bound before anything else starts, so that a port in use is told at once.
+        // Bind before starting anything else, so that a port conflict is reported immediately.
         var api = await port.TakeAsync();
         if (options.Database is { } shared)
         {
@@ -236,7 +236,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 );
             }
 
-            // Made now, so that the peer's age is counted from here and the first call finds it ready.
+            // Create the dispatcher now, so that uptime counts from here and the first call is not delayed.
             _ = app.Services.GetRequiredService<JsonRpcDispatcher>();
             app.Services.GetRequiredService<PeerHealth>().Started();
             var peer = new PeerProcess(app, port, shop, claim, database, options);
@@ -246,7 +246,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             peer.LogStarted(peer.PeerId, peer.Api, string.Join(", ", peer.Listen));
             if (options.Profile == PeerProfile.Light)
             {
-                // What starting took is more than such a peer needs for long: the system gets it back.
+                // Startup uses more memory than a light peer needs afterward. Return it to the operating system.
                 IdleCollection.Collect();
             }
 
@@ -264,7 +264,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
     private static WebApplication Build(PeerOptions options, Socket api, LogSettings log, ApiToken token)
     {
-        // Before anything takes the usual one.
+        // Set the propagator before any component captures the default.
         DistributedContextPropagator.Current = new TraceparentOnly();
         var builder = WebServer.CreateBuilder();
         log.AddTo(builder.Logging);
@@ -292,7 +292,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddAgentProtocol();
         var app = builder.Build();
 
-        // It listens once it is made, and is there only when something is exported.
+        // Resolving the listener starts it. The listener is registered only if telemetry export is enabled.
         _ = app.Services.GetService<ExportFailures>();
         warnings.Distinct().ToList().ForEach(warning => LogTelemetryWarning(app.Logger, warning));
         return app;
@@ -306,15 +306,15 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
     }
 
-    [LoggerMessage(EventId = 4002, Level = LogLevel.Information, Message = "The peer {Peer} has started; its API is {Api}, others reach it at {Listen}")]
+    [LoggerMessage(EventId = 4002, Level = LogLevel.Information, Message = "Peer {Peer} started. API: {Api}. Listening on: {Listen}")]
     private partial void LogStarted(string peer, Uri api, string listen);
 
     [LoggerMessage(EventId = 4004, Level = LogLevel.Warning, Message = "{Warning}")]
     private static partial void LogTelemetryWarning(ILogger logger, string warning);
 
-    [LoggerMessage(EventId = 4005, Level = LogLevel.Warning, Message = "Another process runs the peer {Peer} now; this one stops")]
+    [LoggerMessage(EventId = 4005, Level = LogLevel.Warning, Message = "Leadership lost: another process now runs peer {Peer}. Shutting down")]
     private partial void LogReplaced(string peer);
 
-    [LoggerMessage(EventId = 4003, Level = LogLevel.Information, Message = "The peer {Peer} has stopped")]
+    [LoggerMessage(EventId = 4003, Level = LogLevel.Information, Message = "Peer {Peer} stopped")]
     private partial void LogStopped(string peer);
 }

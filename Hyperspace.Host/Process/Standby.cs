@@ -4,7 +4,7 @@ using Hyperspace.Host.Common.Logging;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>What a process does while another one runs the peer: it warms up, runs MCP servers for that one, and is a member of its cluster.</summary>
+/// <summary>The background work of a follower process, which warms up the JIT, runs MCP servers for the leader and joins the leader's Akka cluster.</summary>
 internal sealed class Standby : IAsyncDisposable
 {
     private readonly WarmUp _warmUp;
@@ -21,7 +21,7 @@ internal sealed class Standby : IAsyncDisposable
         }
     }
 
-    /// <summary>Begins, once.</summary>
+    /// <summary>Starts the follower's background work. Call this method only once.</summary>
     public void Begin()
     {
         _warmUp.Begin();
@@ -29,11 +29,11 @@ internal sealed class Standby : IAsyncDisposable
         _member?.Begin();
     }
 
-    /// <summary>This process runs the peer now. What takes longer to end is left to <see cref="DisposeAsync"/>.</summary>
+    /// <summary>Cancels the follower's work because this process has become the leader. Slower cleanup is deferred to <see cref="DisposeAsync"/>.</summary>
     public Task CancelAsync() =>
         Task.WhenAll(_warmUp.CancelAsync(), _worker?.CancelAsync() ?? Task.CompletedTask, _member?.StopAsync(hasTermEnded: true) ?? Task.CompletedTask);
 
-    /// <summary>Waits until all of it has ended.</summary>
+    /// <summary>Waits until all of the follower's background work has stopped.</summary>
     public async ValueTask DisposeAsync()
     {
         await (_member?.DisposeAsync() ?? ValueTask.CompletedTask);

@@ -7,29 +7,29 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>Why a peer did not start, in a sentence that says what to do.</summary>
+/// <summary>Converts startup exceptions to error messages that include a remedy.</summary>
 internal static class StartFailure
 {
     private const int SqliteBusy = 5;
 
-    /// <summary>The sentence; null for a defect.</summary>
+    /// <summary>Returns a user-facing error for a startup exception, or null if the exception is unexpected.</summary>
     public static CommandException? Explain(PeerOptions options, Exception e) =>
         Expected(e) switch
         {
             null => null,
             DatabaseException database => new CommandException(database.Message),
             SqliteException { SqliteErrorCode: SqliteBusy } => new CommandException(
-                $"Another program has a database in {options.DataDirectory} locked. End it, then start the peer again."
+                $"A database in {options.DataDirectory} is locked by another program. Close that program, then start the peer again."
             ),
             SqliteException file => new CommandException(
-                $"A journal or another database in {options.DataDirectory} cannot be used: {file.Message} 'hyperspace doctor' tells which. "
-                    + "Restore it from a backup, or move it away to start without what it has."
+                $"A journal or other database in {options.DataDirectory} cannot be used: {file.Message} Run 'hyperspace doctor' to identify the "
+                    + $"file. Restore it from a backup, or move it away to start without its data."
             ),
             DbException database => new CommandException($"The database {options.Database?.Url} cannot be used: {database.Message}"),
-            var reason => new CommandException($"The peer could not start on {options.DataDirectory}: {reason.Message}"),
+            var reason => new CommandException($"The peer failed to start in {options.DataDirectory}: {reason.Message}"),
         };
 
-    /// <summary>The failure among an exception's causes that a person can do something about.</summary>
+    /// <summary>Returns the first exception in the chain of causes that a user can fix, or null if there is none.</summary>
     private static Exception? Expected(Exception? e) =>
         e switch
         {

@@ -10,10 +10,10 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Has two peers of no account trade with each other while this process stands by, so that the runtime has compiled what a start and the first calls need:
-/// then the real peer serves in a fraction of the time. They have directories, identities and clusters of their own, and listen on loopback only.
+/// Warms up the JIT in a follower by running a paid call between two temporary peers. This precompiles the code for startup and the first calls, so the real
+/// peer is ready much sooner after a failover. The temporary peers have their own directories, identities and clusters, and listen on loopback only.
 /// </summary>
-/// <param name="status">Told while it lasts; null: nobody asks.</param>
+/// <param name="status">The process status that records whether the warm-up is running, or null to skip reporting.</param>
 internal sealed class WarmUp(ProcessStatus? status) : IAsyncDisposable
 {
     private const string Name = "warm-up";
@@ -21,7 +21,7 @@ internal sealed class WarmUp(ProcessStatus? status) : IAsyncDisposable
     private readonly TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _running = Task.CompletedTask;
 
-    /// <summary>Begins, once.</summary>
+    /// <summary>Starts the warm-up in the background. Call this method only once.</summary>
     public void Begin()
     {
         Tell(true);
@@ -29,12 +29,12 @@ internal sealed class WarmUp(ProcessStatus? status) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Has it do no more: what it has compiled by now is of use. Its peers end with <see cref="DisposeAsync"/>, when the real one has started and does not need
-    /// the processor so much.
+    /// Cancels the warm-up. Code that is already compiled remains useful. The temporary peers are stopped later, in <see cref="DisposeAsync"/>, when the real
+    /// peer has started and needs less CPU.
     /// </summary>
     public Task CancelAsync() => _stop.CancelAsync();
 
-    /// <summary>Waits until it has ended.</summary>
+    /// <summary>Cancels the warm-up and waits until the temporary peers have stopped.</summary>
     public async ValueTask DisposeAsync()
     {
         await CancelAsync();
@@ -59,16 +59,16 @@ internal sealed class WarmUp(ProcessStatus? status) : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // Whatever it was, the real peer can do without. One that is broken off fails in many ways.
+            // The real peer works without a warm-up, and a canceled warm-up can fail with many exception types.
             if (!_stop.IsCancellationRequested)
             {
-                await Console.Error.WriteLineAsync($"This process will need some seconds more to take over, since it could not warm up: {e.Message}");
+                await Console.Error.WriteLineAsync($"Warm-up failed, so failover to this process will take a few seconds longer: {e.Message}");
             }
         }
 
         if (!_stop.IsCancellationRequested)
         {
-            // What is left of them is code.
+            // Free the temporary peers' memory. Only the compiled code is still needed.
             IdleCollection.Collect();
         }
     }

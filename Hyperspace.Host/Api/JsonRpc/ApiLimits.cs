@@ -1,23 +1,28 @@
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>How much one client of the local API may ask for.</summary>
+/// <summary>Per-client limits of the local API.</summary>
 internal static class ApiLimits
 {
-    /// <summary>Largest request, over HTTP and WebSocket: it is read whole before it is looked at.</summary>
+    /// <summary>The maximum size of an HTTP or WebSocket request, in bytes. A request is fully buffered before it is parsed.</summary>
     public const int RequestBytes = 4 * 1024 * 1024;
 
-    /// <summary>Calls in a batch: they run side by side.</summary>
+    /// <summary>The maximum number of calls in a batch. The calls run concurrently.</summary>
     public const int BatchCalls = 256;
 
-    /// <summary>Topics that one client is subscribed to.</summary>
+    /// <summary>The maximum number of topics that one client can subscribe to.</summary>
     public const int Subscriptions = 256;
 
-    /// <summary>Calls of one WebSocket that run at once, with those whose answers have not left yet; further ones wait unread.</summary>
+    /// <summary>
+    /// The maximum number of concurrent calls per WebSocket, including calls whose responses have not been sent yet. Further requests are not read until a slot
+    /// is free.
+    /// </summary>
     public const int ConcurrentCalls = 64;
 
-    /// <summary>Messages that wait for one slow reader: beyond them notifications are dropped, and answers wait.</summary>
+    /// <summary>
+    /// The maximum number of outgoing messages queued for a slow client. When the queue is full, notifications are dropped and responses wait.
+    /// </summary>
     public const int QueuedMessages = 1024;
 
-    /// <summary>Largest message of another actor system: as large as a request over HTTP.</summary>
+    /// <summary>The maximum size of a message from a remote actor system, in bytes. Equal to the HTTP request limit.</summary>
     public const int RemoteFrameBytes = 4 * 1024 * 1024;
 }

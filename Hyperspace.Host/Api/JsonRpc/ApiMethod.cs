@@ -6,21 +6,21 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>Sends notifications to the client of a call; null over plain HTTP.</summary>
+/// <summary>Sends notifications to the client that made a call. Not available for plain HTTP calls, where handlers receive null.</summary>
 internal interface INotifications
 {
-    /// <summary>Ends with the client's connection.</summary>
+    /// <summary>A token that is canceled when the client's connection closes.</summary>
     CancellationToken Closed { get; }
 
-    /// <summary>What the client is subscribed to.</summary>
+    /// <summary>The client's topic subscriptions.</summary>
     Subscriptions Subscriptions { get; }
 
-    /// <summary>Queues a notification; false when the client reads too slowly and it was dropped.</summary>
-    /// <param name="notification">A record of the contract with a <see cref="NotificationAttribute"/>.</param>
+    /// <summary>Queues a notification. Returns false if the notification was dropped because the client reads too slowly.</summary>
+    /// <param name="notification">An API record that has a <see cref="NotificationAttribute"/>.</param>
     bool TryNotify(object notification);
 }
 
-/// <summary>A method of the local API: the record that it takes, what it gives, and what serves it.</summary>
+/// <summary>A method of the local API, with its request type, result type and handler.</summary>
 internal sealed class ApiMethod
 {
     private readonly Func<object, INotifications?, CancellationToken, Task<byte[]>> _serve;
@@ -30,39 +30,41 @@ internal sealed class ApiMethod
     private ApiMethod(Type request, Type result, Func<object, INotifications?, CancellationToken, Task<byte[]>> serve)
     {
         (_request, Result, _serve) = (request, result, serve);
-        Name = request.GetCustomAttribute<MethodAttribute>()?.Name ?? throw new ArgumentException($"{request.Name} names no method.");
+        Name = request.GetCustomAttribute<MethodAttribute>()?.Name ?? throw new ArgumentException($"{request.Name} has no [Method] attribute.");
     }
 
-    /// <summary>What it is called.</summary>
+    /// <summary>The JSON-RPC method name.</summary>
     public string Name { get; }
 
-    /// <summary>Whether it may be called again when its answer was lost, without a key.</summary>
+    /// <summary>Whether the method is safe to retry without an idempotency key after a lost response.</summary>
     public bool IsRepeatable => _request.IsDefined(typeof(RepeatableAttribute));
 
-    /// <summary>What it takes; read from the contract when it is first asked for, since a start has no time for all methods.</summary>
+    /// <summary>
+    /// The description of the method's request record. It is loaded on first use, because loading it for all methods would slow down startup.
+    /// </summary>
     public ApiRecord Request => ApiRecord.Of(_request);
 
-    /// <summary>What it gives.</summary>
+    /// <summary>The method's result type.</summary>
     public Type Result { get; }
 
-    /// <summary>A method that answers its caller at once.</summary>
-    /// <param name="serve">Serves a request; throws <see cref="JsonRpcException"/> to refuse it.</param>
+    /// <summary>Creates a method that returns a result and sends no notifications.</summary>
+    /// <param name="serve">Handles a request, or throws <see cref="JsonRpcException"/> to reject it.</param>
     public static ApiMethod Of<TRequest, TResult>(Func<TRequest, CancellationToken, Task<TResult>> serve)
         where TRequest : IRequest<TResult> => Of<TRequest, TResult>((request, _, cancellationToken) => serve(request, cancellationToken));
 
-    /// <summary>A method that may also send notifications to its caller.</summary>
-    /// <param name="serve">Serves a request; throws <see cref="JsonRpcException"/> to refuse it.</param>
+    /// <summary>Creates a method that can also send notifications to its caller.</summary>
+    /// <param name="serve">Handles a request, or throws <see cref="JsonRpcException"/> to reject it.</param>
     public static ApiMethod Of<TRequest, TResult>(Func<TRequest, INotifications?, CancellationToken, Task<TResult>> serve)
         where TRequest : IRequest<TResult> =>
         new(typeof(TRequest), typeof(TResult), async (request, client, cancellationToken) =>
             JsonSerializer.SerializeToUtf8Bytes(await serve((TRequest)request, client, cancellationToken), ApiJson.Options)
         );
 
-    /// <summary>Serves a call, and gives its result as JSON in UTF-8.</summary>
-    /// <param name="parameters">An object, or nothing.</param>
-    /// <param name="client">Whom to notify; null over plain HTTP.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="JsonRpcException">It is refused.</exception>
+    /// <summary>Handles a call and returns its result as UTF-8 JSON.</summary>
+    /// <param name="parameters">The parameters as a JSON object, or an undefined element if there are none.</param>
+    /// <param name="client">The client to notify, or null for a plain HTTP call.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="JsonRpcException">The call is rejected.</exception>
     public Task<byte[]> CallAsync(JsonElement parameters, INotifications? client, CancellationToken cancellationToken) =>
         _serve(RequestReader.Read(Request, parameters), client, cancellationToken);
 }

@@ -5,7 +5,7 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>The methods and records of the API as <c>docs/api.md</c>.</summary>
+/// <summary>Generates the API reference, <c>docs/api.md</c>, from the API's methods and records.</summary>
 internal static class ApiPage
 {
     public static string ToMarkdown(IReadOnlyCollection<ApiMethod> methods)
@@ -15,20 +15,29 @@ internal static class ApiPage
             """
             # The local API
 
-            JSON-RPC 2.0 at `POST http://127.0.0.1:7420/rpc` (single calls and batches) and on the WebSocket `/ws`. Parameters have names; one that a
-            method does not have is refused, and the nearest named. `Authorization: Bearer TOKEN` with the token in `<data>/api-token`. Amounts are JSON
-            numbers or decimal strings with at most 6 decimals. `rpc.discover` gives all this as an OpenRPC document with JSON Schemas, and
-            `sdk/openrpc.json` is the same document. Both and this page are generated from the records in `Hyperspace.Client/Api`:
-            `dotnet fsi build.fsx -- docs`.
+            The peer serves JSON-RPC 2.0 at `POST http://127.0.0.1:7420/rpc` (single calls and batches) and on the WebSocket `/ws`.
 
-            When an answer is lost, a call may be sent again if the document marks its method `x-repeatable`; if it names an `x-idempotency-key`, with
-            that parameter, which must have been in the first call. Nothing is paid twice then. No other call is to be repeated unseen.
+            - **Authentication.** Send `Authorization: Bearer TOKEN`. The token is in `<data>/api-token`.
+            - **Parameters.** Pass parameters by name. An unknown parameter is rejected, and the error suggests the closest match.
+            - **Amounts.** An amount is a JSON number or a decimal string with at most 6 decimal places.
+            - **Streaming over HTTP.** Send a POST with `Accept: application/x-ndjson` to read a stream without a WebSocket. The response has one JSON
+              message per line: notifications as they occur, then the result.
 
-            A POST with `Accept: application/x-ndjson` is answered by lines of JSON: notifications as they come, the reply last. So streams are read without
-            a WebSocket.
+            `rpc.discover` returns this reference as an OpenRPC document with JSON Schemas. `sdk/openrpc.json` contains the same document. The document and
+            this page are generated from the records in `Hyperspace.Client/Api` by `dotnet fsi build.fsx -- docs`.
 
-            Two addresses need no token. `GET /readyz` answers 503 until the peer has started, then 200. `GET /healthz` tells of each part whether it
-            works, as `node.health` does: 200, or 503 while one is down or the peer starts. The cards of [A2A](a2a.md) need none either.
+            If a response is lost, you can retry the call in two cases without paying twice:
+
+            - The OpenRPC document marks the method as `x-repeatable`.
+            - The method has an `x-idempotency-key` parameter, you set it in the first call, and you send the same value again.
+
+            Do not retry any other call without first checking its outcome.
+
+            These endpoints do not require the token:
+
+            - `GET /readyz` returns 503 until the peer has started, then 200.
+            - `GET /healthz` reports the health of each component, like `node.health`. It returns 200, or 503 while a component is down or the peer is starting.
+            - The [A2A](a2a.md) agent cards.
 
 
             """
@@ -49,9 +58,9 @@ internal static class ApiPage
         }
 
         text.Append(
-            "## Errors\n\nProtocol faults have JSON-RPC's own numbers. Everything else has a number and, in `data.code`, a name; "
-                + "both are stable, and a name has one number,\nwhether the API or what is behind it found the fault: `INVALID_PARAMS` and `INTERNAL` "
-                + "have JSON-RPC's own.\n\n| number | `data.code` |\n|---|---|\n"
+            "## Errors\n\nProtocol errors use the standard JSON-RPC error numbers. All other errors have a number and a name in `data.code`. Both "
+                + "are stable.\nA name always has the same number, whether the API layer or a component behind it detected the error. "
+                + "`INVALID_PARAMS` and `INTERNAL` use the standard JSON-RPC numbers.\n\n| number | `data.code` |\n|---|---|\n"
         );
         foreach (var (number, code) in JsonRpcException.Table)
         {

@@ -4,14 +4,14 @@ using Hyperspace.Client;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>The bearer token of the local API, in a file that only its owner reads.</summary>
+/// <summary>The local API's bearer token, stored in a file that only its owner can read.</summary>
 internal sealed class ApiToken
 {
     private readonly byte[] _hash;
 
     private ApiToken(string token) => _hash = Hash(token);
 
-    /// <summary>Reads the token of a data directory, making one at the first start.</summary>
+    /// <summary>Loads the token from a data directory, or creates it on the first start.</summary>
     public static ApiToken LoadOrCreate(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, PeerLocation.TokenFileName);
@@ -28,13 +28,13 @@ internal sealed class ApiToken
         }
 
         var token = File.ReadAllText(path).Trim();
-        return token.Length >= 32 ? new ApiToken(token) : throw new InvalidDataException($"{path} holds no token; delete it and start again to get a new one.");
+        return token.Length >= 32 ? new ApiToken(token) : throw new InvalidDataException($"{path} does not contain a valid token. Delete the file and restart the peer to generate a new token.");
     }
 
-    /// <summary>Compares in constant time.</summary>
+    /// <summary>Compares a string with the token in constant time.</summary>
     public bool Matches(string? token) => token is not null && CryptographicOperations.FixedTimeEquals(Hash(token), _hash);
 
-    /// <summary>A secret for another purpose, which is a new one when the token is.</summary>
+    /// <summary>Derives a secret key for the given purpose. The key changes when the token changes.</summary>
     public byte[] KeyFor(string purpose) => HMACSHA256.HashData(_hash, Encoding.UTF8.GetBytes(purpose));
 
     private static byte[] Hash(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));

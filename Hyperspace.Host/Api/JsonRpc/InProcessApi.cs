@@ -6,7 +6,7 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>The local API for what runs in the peer's own process: the same methods and checks, without a socket.</summary>
+/// <summary>A local API client for code that runs in the peer's process. It uses the same methods and validation without a socket.</summary>
 internal sealed class InProcessApi(JsonRpcDispatcher dispatcher) : IHyperspaceApi
 {
     private static readonly JsonSerializerOptions Requests = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };

@@ -12,8 +12,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>
-/// JSON-RPC 2.0 (jsonrpc.org/specification) over any text: single calls, notifications and batches, by-name
-/// parameters. Decides nothing about transport, authentication or what the methods do.
+/// Dispatches JSON-RPC 2.0 messages (jsonrpc.org/specification): single calls, notifications and batches with named parameters. The dispatcher is independent
+/// of transport, authentication and method behavior.
 /// </summary>
 internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, ILogger<JsonRpcDispatcher> logger)
 {
@@ -25,7 +25,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
 
     public IReadOnlyCollection<ApiMethod> Methods => _methods.Values;
 
-    /// <summary>Answers a request text with one line of JSON in UTF-8; null when there is nothing to answer (notifications only).</summary>
+    /// <summary>Handles a request and returns the response as one line of UTF-8 JSON, or null if the request contains only notifications.</summary>
     public async Task<byte[]?> DispatchAsync(ReadOnlyMemory<byte> utf8, INotifications? client, CancellationToken cancellationToken)
     {
         JsonDocument document;
@@ -39,7 +39,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
                 null,
                 new JsonRpcException(
                     JsonRpcException.ParseError,
-                    $"The body is not JSON in UTF-8, nested at most {MaxDepth} deep and with no name twice in an object; send a JSON-RPC 2.0 request object."
+                    $"Invalid request body: expected UTF-8 JSON with at most {MaxDepth} levels of nesting and no duplicate property names. "
+                        + $"Send a JSON-RPC 2.0 request object."
                 )
             );
         }
@@ -55,7 +56,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             var count = root.GetArrayLength();
             if (count is 0 or > ApiLimits.BatchCalls)
             {
-                return ErrorReply(null, new JsonRpcException(JsonRpcException.InvalidRequest, $"A batch has 1 to {ApiLimits.BatchCalls} calls, not {count}."));
+                return ErrorReply(null, new JsonRpcException(JsonRpcException.InvalidRequest, $"A batch must contain 1 to {ApiLimits.BatchCalls} calls, but this batch contains {count}."));
             }
 
             var replies = await Task.WhenAll(root.EnumerateArray().Select(call => CallAsync(call, client, cancellationToken)).ToList());
@@ -107,15 +108,15 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
         }
         catch (Exception e)
         {
-            // The surface's last resort: a defect is logged whole and told without its inside.
+            // Last-resort handler. Log the full exception, but return no internal details to the client.
             LogDefect(e);
             return isNotification
                 ? null
-                : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, "The peer failed on this call; its log says more.", ErrorCodes.Internal));
+                : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, "Internal error. See the peer's log for details.", ErrorCodes.Internal));
         }
     }
 
-    /// <summary>All calls are requests to one address: their traces are told apart by the method.</summary>
+    /// <summary>Names the request's span after the JSON-RPC method, because all calls share the same URL.</summary>
     private static void Name(TraceActivity? request, string method)
     {
         if (request is { IsAllDataRequested: true, Source.Name: RequestTraces.Name })
@@ -126,8 +127,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     }
 
     /// <summary>
-    /// Goes on with the trace in a call's <c>_meta</c>, as MCP has it. A WebSocket is open for days and many traces, so its own request's
-    /// <c>traceparent</c> says nothing of a call.
+    /// Continues the trace in a call's <c>_meta</c>, following the MCP convention. A WebSocket can stay open for days and carry many traces, so the
+    /// <c>traceparent</c> of its HTTP request does not apply to individual calls.
     /// </summary>
     private static TraceActivity? Continue(JsonElement parameters, string method)
     {
@@ -160,7 +161,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             || name.ValueKind != JsonValueKind.String
         )
         {
-            throw new JsonRpcException(JsonRpcException.InvalidRequest, "A call is an object with \"jsonrpc\":\"2.0\" and a string \"method\".");
+            throw new JsonRpcException(JsonRpcException.InvalidRequest, "Invalid request: expected an object with \"jsonrpc\":\"2.0\" and a string \"method\".");
         }
 
         var text = name.GetString()!;
@@ -168,7 +169,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
         {
             throw new JsonRpcException(
                 JsonRpcException.MethodNotFound,
-                $"There is no method '{(text.Length <= MaxNameShown ? text : "…")}'; rpc.discover lists them."
+                $"Unknown method '{(text.Length <= MaxNameShown ? text : "…")}'. Call rpc.discover to list the methods."
             );
         }
 
@@ -181,12 +182,12 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             parameters.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null or JsonValueKind.Object
             || (parameters.ValueKind == JsonValueKind.Array && parameters.GetArrayLength() == 0)
             ? (method, parameters)
-            : throw JsonRpcException.BadParams("Parameters are given by name: \"params\" is an object.");
+            : throw JsonRpcException.BadParams("\"params\" must be an object. Positional parameters are not supported.");
     }
 
-    // JSON-RPC doesn't forbid further members; but with this one the method would be called as if nothing had been said.
+    // JSON-RPC allows extra members, but ignoring a misspelled "params" would call the method without parameters.
     private static bool IsMeantAsParams(string member) => member is not ("jsonrpc" or "method" or "id") && KnownNames.Nearest(member, ["params"]) is not null;
 
-    [LoggerMessage(EventId = 4001, Level = LogLevel.Error, Message = "A method of the local API failed.")]
+    [LoggerMessage(EventId = 4001, Level = LogLevel.Error, Message = "Unhandled exception in a local API method.")]
     private partial void LogDefect(Exception exception);
 }

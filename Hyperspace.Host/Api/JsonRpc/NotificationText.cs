@@ -7,13 +7,13 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>Notifications as JSON-RPC has them.</summary>
+/// <summary>Serializes API notifications as JSON-RPC messages.</summary>
 internal static class NotificationText
 {
     private static readonly ConcurrentDictionary<Type, string> Methods = new();
 
-    /// <summary>The notification in UTF-8.</summary>
-    /// <param name="notification">A record of the contract with a <see cref="NotificationAttribute"/>.</param>
+    /// <summary>Returns a notification as a UTF-8 JSON-RPC message.</summary>
+    /// <param name="notification">An API record that has a <see cref="NotificationAttribute"/>.</param>
     public static byte[] Of(object notification) =>
         JsonSerializer.SerializeToUtf8Bytes(
             new Notification(

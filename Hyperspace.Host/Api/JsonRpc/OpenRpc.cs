@@ -7,19 +7,19 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>The methods as an OpenRPC document (open-rpc.org), whose schemas are made from the records that are served.</summary>
+/// <summary>Generates the local API's OpenRPC document (open-rpc.org), with schemas derived from the API's records.</summary>
 internal static class OpenRpc
 {
     private static readonly JsonSerializerOptions Indented = new(JsonText.Plain) { WriteIndented = true, NewLine = "\n" };
 
-    /// <summary>The document as the text of <c>sdk/openrpc.json</c>.</summary>
+    /// <summary>Returns the OpenRPC document formatted as the contents of <c>sdk/openrpc.json</c>.</summary>
     public static string ToText(IReadOnlyCollection<ApiMethod> methods) =>
         Describe([.. methods.OrderBy(m => m.Name, StringComparer.Ordinal)]).ToJsonString(Indented) + "\n";
 
     /// <summary>
-    /// The document. Beside what OpenRPC knows, a method has <c>x-repeatable</c> (it may be called again when its answer was lost) or
-    /// <c>x-idempotency-key</c> (only with this parameter); <c>x-notifications</c> are those of the WebSocket, and <c>x-errors</c> the numbers of
-    /// <c>data.code</c>.
+    /// Builds the OpenRPC document, with four extensions. <c>x-repeatable</c> marks a method that is safe to retry after a lost response.
+    /// <c>x-idempotency-key</c> names the parameter that makes a retry safe. <c>x-notifications</c> lists the WebSocket notifications. <c>x-errors</c> maps
+    /// each <c>data.code</c> to its error number.
     /// </summary>
     public static JsonObject Describe(IReadOnlyCollection<ApiMethod> methods)
     {
@@ -30,7 +30,7 @@ internal static class OpenRpc
             .ToList();
         var taken = ApiSchemas.RecordsIn(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
 
-        // A record that is both is described as it is taken.
+        // A record that appears in both requests and results uses its request schema.
         var given = ApiSchemas.RecordsIn(methods.Select(m => m.Result).Concat(notifications)).Where(r => taken.All(t => t.Name != r.Name));
         return new JsonObject
         {

@@ -6,12 +6,12 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>Asks the peer's actors on behalf of the local API; a <see cref="Refusal"/> becomes the call's error.</summary>
+/// <summary>Sends requests to the peer's actors on behalf of the local API, and converts a <see cref="Refusal"/> to the call's JSON-RPC error.</summary>
 internal sealed class PeerActors(IReadOnlyActorRegistry registry)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Asks the actor of that key and returns its reply of the expected type.</summary>
+    /// <summary>Sends a message to the actor that is registered under a key, and returns its typed reply.</summary>
     public async Task<TReply> AskAsync<TKey, TReply>(object message, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         var actor = await registry.GetAsync<TKey>(cancellationToken);
@@ -22,7 +22,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry)
         }
         catch (AskTimeoutException)
         {
-            throw JsonRpcException.Refused(new Refusal(ErrorCodes.Timeout, "The peer did not answer in time; try again, or look into its log."));
+            throw JsonRpcException.Refused(new Refusal(ErrorCodes.Timeout, "The request timed out inside the peer. Try again, or check the peer's log."));
         }
 
         return reply switch
@@ -30,11 +30,11 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry)
             TReply expected => expected,
             Refusal refusal => throw JsonRpcException.Refused(refusal),
             _ => throw new InvalidOperationException(
-                $"{typeof(TKey).Name} answered {message.GetType().Name} with {reply.GetType().Name} instead of {typeof(TReply).Name}."
+                $"{typeof(TKey).Name} replied to {message.GetType().Name} with {reply.GetType().Name} instead of {typeof(TReply).Name}."
             ),
         };
     }
 
-    /// <summary>The actor of that key.</summary>
+    /// <summary>Returns the actor that is registered under a key.</summary>
     public Task<IActorRef> GetAsync<TKey>(CancellationToken cancellationToken) => registry.GetAsync<TKey>(cancellationToken);
 }

@@ -4,8 +4,8 @@ using System.Threading.Channels;
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>
-/// One WebSocket: calls run side by side up to a limit, which counts replies that have not left yet; one writer; a slow reader loses notifications,
-/// not replies.
+/// Serves JSON-RPC on one WebSocket connection. Calls run concurrently up to a limit that includes unsent replies, and a single writer sends all messages. A
+/// slow client can lose notifications but never replies.
 /// </summary>
 internal sealed class SocketClient(WebSocket socket, CancellationToken aborted) : INotifications, IDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class SocketClient(WebSocket socket, CancellationToken aborted) 
         new BoundedChannelOptions(ApiLimits.QueuedMessages) { SingleReader = true }
     );
 
-    // Read once: calls may still look at it after the source is disposed.
+    // Cache the token, because calls can still read it after its source is disposed.
     public CancellationToken Closed { get; private set; }
 
     public Subscriptions Subscriptions { get; } = new();
@@ -36,7 +36,7 @@ internal sealed class SocketClient(WebSocket socket, CancellationToken aborted) 
         }
         catch (Exception e) when (e is WebSocketException or OperationCanceledException)
         {
-            // The client went away; there is nobody to tell.
+            // The client disconnected, so no error can be sent.
         }
         finally
         {
@@ -62,7 +62,7 @@ internal sealed class SocketClient(WebSocket socket, CancellationToken aborted) 
         }
         catch (Exception e) when (e is OperationCanceledException or ChannelClosedException)
         {
-            // The client went away before its answer.
+            // The client disconnected before the reply was ready.
         }
         finally
         {
@@ -89,7 +89,7 @@ internal sealed class SocketClient(WebSocket socket, CancellationToken aborted) 
             message.Write(buffer, 0, part.Count);
             if (message.Length > ApiLimits.RequestBytes)
             {
-                await socket.CloseOutputAsync(WebSocketCloseStatus.MessageTooBig, $"at most {ApiLimits.RequestBytes} bytes", CancellationToken.None);
+                await socket.CloseOutputAsync(WebSocketCloseStatus.MessageTooBig, $"Message exceeds {ApiLimits.RequestBytes} bytes", CancellationToken.None);
                 return null;
             }
 

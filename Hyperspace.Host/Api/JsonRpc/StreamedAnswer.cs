@@ -4,12 +4,12 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>
-/// The answer to a POST whose caller accepts lines of JSON: notifications as they come, then the reply. It stays open while the call's subscriptions
-/// last. So a client without a WebSocket reads streams, too. A slow reader loses notifications, not the reply.
+/// Streams the response to a POST as newline-delimited JSON, for clients without a WebSocket. Notifications are sent as they occur, followed by the reply. The
+/// response stays open while the call has subscriptions. A slow client can lose notifications but never the reply.
 /// </summary>
 internal sealed class StreamedAnswer(HttpContext context, CancellationToken stopping) : INotifications
 {
-    /// <summary>What the caller accepts to get one.</summary>
+    /// <summary>The media type that a client must accept to get a streamed response.</summary>
     public const string ContentType = "application/x-ndjson";
 
     private readonly Channel<byte[]> _lines = Channel.CreateBounded<byte[]>(new BoundedChannelOptions(ApiLimits.QueuedMessages) { SingleReader = true });
@@ -18,12 +18,12 @@ internal sealed class StreamedAnswer(HttpContext context, CancellationToken stop
 
     public Subscriptions Subscriptions { get; } = new();
 
-    /// <summary>Whether a request asks for one.</summary>
+    /// <summary>Returns whether a request accepts a streamed response.</summary>
     public static bool IsWanted(HttpRequest request) => request.Headers.Accept.ToString().Contains(ContentType, StringComparison.OrdinalIgnoreCase);
 
     public bool TryNotify(object notification) => _lines.Writer.TryWrite(LineOf(NotificationText.Of(notification)));
 
-    /// <summary>Serves the call; ends with its answer.</summary>
+    /// <summary>Handles the call and completes when the response has ended.</summary>
     public async Task RunAsync(JsonRpcDispatcher dispatcher, ReadOnlyMemory<byte> call)
     {
         context.Response.ContentType = ContentType;
@@ -55,7 +55,7 @@ internal sealed class StreamedAnswer(HttpContext context, CancellationToken stop
     {
         await foreach (var line in _lines.Reader.ReadAllAsync(CancellationToken.None))
         {
-            // A write to a caller that went away does nothing.
+            // Writing to a disconnected client is a no-op.
             await context.Response.Body.WriteAsync(line, CancellationToken.None);
             await context.Response.Body.FlushAsync(CancellationToken.None);
         }

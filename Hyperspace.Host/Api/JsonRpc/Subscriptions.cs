@@ -3,12 +3,12 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>A client's subscriptions: one a topic, up to a limit. Safe for calls that run side by side.</summary>
+/// <summary>A client's subscriptions, limited in number and to one per topic. This type is thread-safe.</summary>
 internal sealed class Subscriptions
 {
     private readonly Dictionary<string, Task<IDisposable>> _byTopic = new(StringComparer.Ordinal);
 
-    /// <summary>Whether there are none.</summary>
+    /// <summary>Whether the client has no subscriptions.</summary>
     public bool IsEmpty
     {
         get
@@ -20,10 +20,10 @@ internal sealed class Subscriptions
         }
     }
 
-    /// <summary>Subscribes unless the client is subscribed already; ends when the subscription is in place.</summary>
+    /// <summary>Subscribes to a topic unless the client is already subscribed. Completes when the subscription is active.</summary>
     /// <param name="topic">The topic.</param>
-    /// <param name="subscribe">Makes the subscription, which ends when it is disposed.</param>
-    /// <exception cref="JsonRpcException">RATE_LIMITED: the client has <see cref="ApiLimits.Subscriptions"/> topics.</exception>
+    /// <param name="subscribe">Creates the subscription. Disposing the result unsubscribes.</param>
+    /// <exception cref="JsonRpcException">RATE_LIMITED: the client is already subscribed to <see cref="ApiLimits.Subscriptions"/> topics.</exception>
     public async Task AddAsync(string topic, Func<Task<IDisposable>> subscribe)
     {
         Task<IDisposable>? subscription;
@@ -36,8 +36,8 @@ internal sealed class Subscriptions
                     throw JsonRpcException.Refused(
                         new Refusal(
                             ErrorCodes.RateLimited,
-                            $"This connection is subscribed to {ApiLimits.Subscriptions} topics, the most it may be; "
-                                + "unsubscribe from one or open another connection."
+                            $"This connection has reached the maximum of {ApiLimits.Subscriptions} subscriptions. "
+                                + $"Unsubscribe from a topic or open another connection."
                         )
                     );
                 }
@@ -65,7 +65,7 @@ internal sealed class Subscriptions
         }
     }
 
-    /// <summary>Ends a subscription; false when there is none.</summary>
+    /// <summary>Removes a topic's subscription. Returns false if the client is not subscribed.</summary>
     public async Task<bool> RemoveAsync(string topic)
     {
         Task<IDisposable>? subscription;

@@ -7,10 +7,10 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>The methods of <c>bridge.*</c> for A2A agents.</summary>
+/// <summary>Implements the <c>bridge.*</c> API methods for A2A agents.</summary>
 internal static class A2aMethods
 {
-    // A card may be fetched at two places.
+    // Fetching an agent card can require trying two URLs.
     private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(25);
 
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>

@@ -10,12 +10,12 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// Keeps what happened at this peer lately and tells clients that watch it, a few times a second at most. It queues nothing for them: one that reads
-/// slowly gets the latest and how many were left out.
+/// Stores the peer's recent events and notifies watching clients at most a few times per second. There is no queue per client. A slow client receives the
+/// latest events and the number of calls that were skipped.
 /// </summary>
 internal sealed class ActivityActor : HandlerActor, IWithTimers
 {
-    /// <summary>Time between notifications.</summary>
+    /// <summary>The minimum interval between notifications.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
     private readonly Queue<Dto.PeerEvent> _events = new(DashboardLimits.Events);
@@ -26,8 +26,8 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
     private long _total;
     private long _calls;
 
-    /// <summary>Makes the actor.</summary>
-    /// <param name="connections">Tells of peers that come and go.</param>
+    /// <summary>Creates the actor.</summary>
+    /// <param name="connections">The actor that reports peer connections and disconnections.</param>
     /// <param name="self">This peer's id.</param>
     /// <param name="time">The clock.</param>
     public ActivityActor(IActorRef connections, PeerId self, TimeProvider time)
@@ -60,7 +60,7 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
         );
         Receive<ConnectionsSubscribed>(all =>
         {
-            // What was missed while the connections started anew.
+            // Catch up on changes that were missed while the connections actor restarted.
             foreach (var gone in _peers.Except(all.Peers.Select(p => p.PeerId)).ToList())
             {
                 Down(gone);
@@ -96,7 +96,7 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
         Context.System.EventStream.Subscribe(Self, typeof(SessionStepDone));
     }
 
-    /// <summary>The peer that a tool's id names; null for this one, and for what is no tool.</summary>
+    /// <summary>Returns the provider's peer id from a tool id, or null if the provider is this peer or the name is not a tool id.</summary>
     private string? ProviderOf(string name) =>
         name.IndexOf('/', StringComparison.Ordinal) is var end and > 0 && PeerId.TryParse(name[..end], out var peer) && peer.ToString() is var id && id != _self
             ? id
@@ -157,11 +157,11 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
 
     private static bool IsCall(Dto.PeerEvent happened) => happened.Kind is "sale" or "call";
 
-    /// <summary>Answered with the latest events; a client is told of further ones.</summary>
-    /// <param name="Client">Whom to tell; null: nobody.</param>
+    /// <summary>Requests the latest events and optionally subscribes a client to later events.</summary>
+    /// <param name="Client">The client to notify, or null to get the latest events without subscribing.</param>
     public sealed record Watch(INotifications? Client);
 
-    /// <summary>A client watches no more.</summary>
+    /// <summary>Unsubscribes a client from events.</summary>
     public sealed record Unwatch(INotifications Client);
 
     private sealed record Due

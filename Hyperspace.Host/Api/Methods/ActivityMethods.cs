@@ -6,10 +6,10 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>node.watch</c>.</summary>
+/// <summary>Implements the <c>node.watch</c> API method.</summary>
 internal sealed class ActivityMethods(PeerActors actors, ActorSystem system, PeerId self, TimeProvider time)
 {
-    // No topic of gossip.subscribe is called so: it begins with a space.
+    // The leading space prevents a collision with a gossip.subscribe topic.
     private const string Subscription = " node.watch";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -21,7 +21,7 @@ internal sealed class ActivityMethods(PeerActors actors, ActorSystem system, Pee
 
     public IEnumerable<ApiMethod> All()
     {
-        // From now on, so that who watches first sees what was before.
+        // Start recording now, so that the first watcher also sees earlier events.
         _ = _activity.Value;
         return [ApiMethod.Of((Dto.NodeWatch _, INotifications? client, CancellationToken ct) => WatchAsync(client, ct))];
     }

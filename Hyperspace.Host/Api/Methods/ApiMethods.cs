@@ -9,7 +9,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Every method of the local API, and <c>rpc.discover</c> that lists them.</summary>
+/// <summary>Collects all methods of the local API, including <c>rpc.discover</c>, which lists them.</summary>
 internal static class ApiMethods
 {
     public static IReadOnlyList<ApiMethod> All(IServiceProvider services)

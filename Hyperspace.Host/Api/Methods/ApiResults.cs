@@ -11,16 +11,16 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>What the actors answer, as records of the API.</summary>
+/// <summary>Converts actor replies to API records.</summary>
 internal static class ApiResults
 {
     private const int ScoreDecimals = 4;
     private static readonly SearchValues<char> InNumbers = SearchValues.Create("0123456789+-.eE");
 
-    /// <summary>Each of them.</summary>
+    /// <summary>Converts each item and returns the results as a list.</summary>
     public static IReadOnlyList<TResult> Each<T, TResult>(IEnumerable<T> items, Func<T, TResult> of) => [.. items.Select(of)];
 
-    /// <summary>Stored JSON as JSON, anything else as a string.</summary>
+    /// <summary>Parses stored text as JSON if it is valid JSON, and otherwise returns it as a JSON string.</summary>
     public static JsonElement? Stored(string? text)
     {
         if (text is null)
@@ -38,13 +38,13 @@ internal static class ApiResults
         }
         catch (JsonException)
         {
-            // Text that only begins and ends as JSON does.
+            // The text only looks like JSON.
         }
 
         return JsonSerializer.SerializeToElement(text);
     }
 
-    /// <summary>What a request has as free JSON: text as it is, anything else as its JSON text.</summary>
+    /// <summary>Converts a free-form JSON parameter to text. A string is returned unchanged, and any other value as its JSON text.</summary>
     public static string? ToText(this JsonElement? value) =>
         value is not { } json ? null
         : json.ValueKind == JsonValueKind.String ? json.GetString()
@@ -83,9 +83,9 @@ internal static class ApiResults
             tool.Tier
         );
 
-    /// <summary>What a call gave.</summary>
+    /// <summary>Converts the result of a tool call to its API record.</summary>
     /// <param name="result">The result.</param>
-    /// <param name="parameters">What was asked, JSON text.</param>
+    /// <param name="parameters">The call's parameters as JSON text.</param>
     public static Dto.ToolResult Of(InvocationResult result, string parameters) =>
         new(
             result.Ok,
@@ -107,7 +107,7 @@ internal static class ApiResults
     public static Dto.Receipt? Of(PaymentReceipt? receipt) =>
         receipt is null ? null : new(receipt.ChannelId.Value, receipt.RequestId, receipt.Accepted.ToDecimal(), receipt.Spent.ToDecimal());
 
-    /// <summary>A run; one that was never recorded has no id.</summary>
+    /// <summary>Converts a run to its API record. A run that was never recorded has no id.</summary>
     public static Dto.Run Of(TrajectoryView run) =>
         new(
             run.TaskType,
@@ -171,20 +171,22 @@ internal static class ApiResults
             Open = channel.Open,
         };
 
-    /// <summary>An enum's value as the API writes it: it has one word.</summary>
+    /// <summary>Returns the API name of an enum value, which is its single-word name in lowercase.</summary>
     public static string NameOf<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 
-    /// <summary>An amount that a request has, which was read as one.</summary>
+    /// <summary>Converts a validated request amount to an amount in the given currency.</summary>
     public static Amount ToAmount(this decimal value, Currency currency) => new((ulong)(value * Amount.Scale), currency);
 
-    /// <summary>An amount that a request has, in a currency that it names.</summary>
+    /// <summary>Converts a validated request amount to an amount in the currency with the given code.</summary>
     public static Amount ToAmount(this decimal value, string currency) => value.ToAmount(Currency.Parse(currency));
 
     public static Dto.Budget Of(BudgetView budget) =>
         new(budget.Max.ToDecimal(), budget.Spent.ToDecimal(), budget.Reserved.ToDecimal(), budget.Remaining.ToDecimal(), budget.Max.Currency.Code);
 
-    /// <summary>Whether a text begins and ends as JSON does. The parser refuses others by an exception, which costs more than the rest of a reply.</summary>
+    /// <summary>
+    /// Returns whether a string starts and ends like JSON. This check avoids parser exceptions, which cost more than building the rest of a reply.
+    /// </summary>
     public static bool LooksLikeJson(ReadOnlySpan<char> text) =>
         text.Trim() switch
         {

@@ -6,22 +6,22 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>The notes that <c>learning.context</c> hands out beside playbook and exemplars, within the same token budget.</summary>
-/// <param name="Notes">The notes, the best first.</param>
-/// <param name="Tokens">Their tokens.</param>
+/// <summary>The notes that <c>learning.context</c> returns alongside the playbook and exemplars, within the same token budget.</summary>
+/// <param name="Notes">The notes, most relevant first.</param>
+/// <param name="Tokens">The total number of tokens in the notes.</param>
 internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int Tokens)
 {
     private const int MaxNotes = 5;
 
-    // A note that has less of the input's words only shares a subject with it.
+    // A note that matches fewer of the input's words is only loosely related.
     private const double MinScore = 0.3;
 
-    // Of a budget; what they do not need is left for the rest.
+    // Notes get at most a quarter of the budget. Unused tokens remain available for the playbook and exemplars.
     private const int Share = 4;
 
     private static readonly ContextNotes None = new([], 0);
 
-    /// <summary>Finds them; none without an input.</summary>
+    /// <summary>Finds the notes that are relevant to a request's input. Returns no notes if the request has no input.</summary>
     public static async Task<ContextNotes> FindAsync(PeerActors actors, Dto.LearningContext request, CancellationToken cancellationToken)
     {
         var input = request.Input.ToText();

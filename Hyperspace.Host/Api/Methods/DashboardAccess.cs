@@ -4,27 +4,30 @@ using System.Text;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>What a browser gets for a code.</summary>
-/// <param name="Cookie">For the browser; scripts can't read it.</param>
-/// <param name="PageKey">For the page. Browsers send a cookie to every port of a host: it opens nothing without this key, which only this origin has.</param>
-/// <param name="End">Until when both work.</param>
+/// <summary>The dashboard session that a browser receives in exchange for a login code.</summary>
+/// <param name="Cookie">The session cookie's value. Scripts cannot read it.</param>
+/// <param name="PageKey">
+/// The key that the page presents together with the cookie. Browsers send cookies to every port of a host, so the cookie grants no API access without this key,
+/// which only this origin has.
+/// </param>
+/// <param name="End">The time when the cookie and the page key expire.</param>
 internal sealed record DashboardSession(string Cookie, string PageKey, DateTimeOffset End);
 
 /// <summary>
-/// Lets browsers in: a code works once and soon, and brings a session of some hours. Sessions are signed and kept nowhere, and end
-/// with the secret. Safe for concurrent use.
+/// Authenticates browsers for the dashboard. A short-lived, single-use login code is exchanged for a session that lasts several hours. Sessions are signed
+/// rather than stored, and become invalid when the secret changes. This type is thread-safe.
 /// </summary>
-/// <param name="secret">What sessions are signed with.</param>
+/// <param name="secret">The key that signs sessions.</param>
 /// <param name="time">The clock.</param>
-/// <param name="random">Gives so many random bytes.</param>
+/// <param name="random">Returns the requested number of random bytes.</param>
 internal sealed class DashboardAccess(byte[] secret, TimeProvider time, Func<int, byte[]> random)
 {
-    /// <summary>Length of what codes and signatures are made of.</summary>
+    /// <summary>The length of login codes and of the signing key, in bytes.</summary>
     public const int SecretBytes = 32;
     private readonly Lock _gate = new();
     private readonly List<(string Code, DateTimeOffset End)> _codes = [];
 
-    /// <summary>A new code, and until when it works.</summary>
+    /// <summary>Creates a login code and returns it with its expiry time.</summary>
     public (string Code, DateTimeOffset End) NewCode()
     {
         var made = (Code: Convert.ToHexStringLower(random(SecretBytes)), End: time.GetUtcNow() + DashboardLimits.CodeLifetime);
@@ -41,7 +44,7 @@ internal sealed class DashboardAccess(byte[] secret, TimeProvider time, Func<int
         return made;
     }
 
-    /// <summary>Exchanges a code for a session; null when it is none, was used, or is too old.</summary>
+    /// <summary>Exchanges a login code for a session. Returns null if the code is unknown, already used or expired.</summary>
     public DashboardSession? Enter(string code)
     {
         var now = time.GetUtcNow();
@@ -59,7 +62,7 @@ internal sealed class DashboardAccess(byte[] secret, TimeProvider time, Func<int
         return new DashboardSession($"{name}.{Sign("session", name)}", Sign("page", name), end);
     }
 
-    /// <summary>Until when a cookie's session lasts; null when it has ended or never was.</summary>
+    /// <summary>Returns the expiry time of a cookie's session, or null if the cookie is invalid or expired.</summary>
     public DateTimeOffset? EndOf(string? cookie) =>
         NameOf(cookie) is { } name
         && long.TryParse(name[..name.IndexOf('.', StringComparison.Ordinal)], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
@@ -68,7 +71,7 @@ internal sealed class DashboardAccess(byte[] secret, TimeProvider time, Func<int
             ? end
             : null;
 
-    /// <summary>Whether a page that shows this key belongs to the cookie's session, which has not ended.</summary>
+    /// <summary>Returns whether a page key belongs to the cookie's session and that session has not expired.</summary>
     public bool Opens(string? cookie, string pageKey) => EndOf(cookie) is not null && AreEqual(Sign("page", NameOf(cookie)!), pageKey);
 
     private string? NameOf(string? cookie) =>

@@ -1,17 +1,17 @@
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>How long the dashboard's doors are open, and how much it is told.</summary>
+/// <summary>Limits for dashboard logins, sessions and event history.</summary>
 internal static class DashboardLimits
 {
-    /// <summary>How long a link works that nobody has opened.</summary>
+    /// <summary>The time after which an unused login link expires.</summary>
     public static readonly TimeSpan CodeLifetime = TimeSpan.FromMinutes(2);
 
-    /// <summary>Links that may be open at once; the oldest goes first.</summary>
+    /// <summary>The maximum number of unused login links. The oldest link is evicted first.</summary>
     public const int Codes = 16;
 
-    /// <summary>How long a browser stays in.</summary>
+    /// <summary>The time after which a browser's dashboard session expires.</summary>
     public static readonly TimeSpan SessionLifetime = TimeSpan.FromHours(12);
 
-    /// <summary>The latest events of a peer that are kept, and most of one notification of node.watch.</summary>
+    /// <summary>The maximum number of recent events that a peer retains, which is also the maximum per node.watch notification.</summary>
     public const int Events = 100;
 }

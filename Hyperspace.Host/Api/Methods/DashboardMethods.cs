@@ -7,7 +7,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>dashboard.link</c>.</summary>
+/// <summary>Implements the <c>dashboard.link</c> API method.</summary>
 internal static class DashboardMethods
 {
     public static IEnumerable<ApiMethod> All(IServiceProvider services)

@@ -7,10 +7,10 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>micropayments.fetch</c>, and <c>bridge.settleMPP</c>, which is one whose payment was put off.</summary>
+/// <summary>Implements the <c>micropayments.fetch</c> API method and <c>bridge.settleMPP</c>, which completes a fetch whose payment was deferred.</summary>
 internal static class FetchMethods
 {
-    // A fetch sends its request up to six times, asks Stripe twice, and session and journal in between.
+    // A fetch sends its request up to six times and calls Stripe twice, with session and journal operations in between.
     private const int MostRequests = 8;
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(60);
 
@@ -35,7 +35,7 @@ internal static class FetchMethods
             ApiMethod.Of(
                 async (Dto.BridgeSettleMpp request, CancellationToken ct) =>
                 {
-                    // Prices are in stablecoins, and debts in what these stand for.
+                    // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
                     var owed = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
                     var (session, timeout) = ((await actors.SessionAsync(request.SessionId, ct)).Id, TimeSpan.FromMilliseconds(request.TimeoutMs));
                     var key = request.IdempotencyKey ?? NewKey();

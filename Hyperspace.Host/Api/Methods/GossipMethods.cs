@@ -7,7 +7,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>gossip.*</c>.</summary>
+/// <summary>Implements the <c>gossip.*</c> API methods.</summary>
 internal static class GossipMethods
 {
     private static readonly TimeSpan SubscribeTimeout = TimeSpan.FromSeconds(10);
@@ -42,7 +42,7 @@ internal static class GossipMethods
     private static INotifications SocketOf(INotifications? client) =>
         client
         ?? throw JsonRpcException.BadParams(
-            "Subscriptions need a connection to send messages over: call this on the WebSocket at /ws, or accept application/x-ndjson."
+            "Subscriptions require a streaming connection. Call this method on the WebSocket at /ws, or send 'Accept: application/x-ndjson'."
         );
 
     private static async Task<IDisposable> RelayAsync(ActorSystem system, IActorRef gossip, string topic, INotifications client)
@@ -58,7 +58,7 @@ internal static class GossipMethods
         {
             relay.Dispose();
             throw JsonRpcException.Refused(
-                new Contracts.Refusal(Contracts.ErrorCodes.Timeout, "The peer did not subscribe in time; try again, or look into its log.")
+                new Contracts.Refusal(Contracts.ErrorCodes.Timeout, "The subscription timed out. Try again, or check the peer's log.")
             );
         }
         catch
@@ -68,7 +68,7 @@ internal static class GossipMethods
         }
     }
 
-    /// <summary>A relay that ends when it is disposed or its client goes away.</summary>
+    /// <summary>A handle that stops the relay actor when it is disposed or the client disconnects.</summary>
     private sealed class Relay(IActorRef actor, CancellationToken closed) : IDisposable
     {
         private readonly CancellationTokenRegistration _registration = closed.UnsafeRegister(_ => actor.Tell(PoisonPill.Instance), null);
@@ -80,7 +80,7 @@ internal static class GossipMethods
         }
     }
 
-    /// <summary>One WebSocket's subscription: turns the topic's messages into notifications; the gossip actor watches it.</summary>
+    /// <summary>Forwards a topic's messages to one client as notifications. The gossip actor watches this actor for termination.</summary>
     private sealed class GossipRelayActor : HandlerActor
     {
         public GossipRelayActor(IActorRef gossip, string topic, INotifications client, TaskCompletionSource subscribed)

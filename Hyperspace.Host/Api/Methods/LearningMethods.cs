@@ -9,10 +9,10 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>selfImproving.*</c> and <c>learning.*</c>.</summary>
+/// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
 internal static class LearningMethods
 {
-    // The author and three neighbours, five seconds each, and the way.
+    // Allows five seconds each for the author and three neighbors, plus overhead.
     private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, IPubSub gossip) =>
@@ -126,7 +126,7 @@ internal static class LearningMethods
             ),
         ];
 
-    /// <summary>Whoever follows a task type subscribes to its topic.</summary>
+    /// <summary>Lists the known task types from gossip subscriptions. A peer that follows a task type subscribes to its topic.</summary>
     private static IReadOnlyList<Dto.KnownTaskType> Known(Dto.LearningTaskTypes request, IPubSub gossip)
     {
         var own = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
@@ -159,7 +159,7 @@ internal static class LearningMethods
     private static TrajectoryStepView StepOf(Dto.RunStep step) =>
         new(
             step.Kind,
-            step.Name ?? step.Tool ?? throw JsonRpcException.BadParams("Each step has a 'name': the tool's id or what was done."),
+            step.Name ?? step.Tool ?? throw JsonRpcException.BadParams("Each step requires a 'name': the tool id or a description of the action."),
             step.Thought,
             step.Input.ToText(),
             step.Output.ToText() ?? step.Observation.ToText(),

@@ -9,13 +9,13 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>ledger.*</c>: the double-entry ledger. A debit is positive, a credit negative.</summary>
+/// <summary>Implements the <c>ledger.*</c> API methods for the double-entry ledger. Debits are positive and credits are negative.</summary>
 internal static class LedgerMethods
 {
-    // A decimal holds so many digits and six more behind the point.
+    // A decimal can hold this many digits plus six decimal places.
     private const int MaxDigits = 22;
 
-    // The whole journal is read again.
+    // An audit rereads the whole journal.
     private static readonly TimeSpan AuditTimeout = TimeSpan.FromMinutes(10);
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, PeerId self) =>
@@ -128,18 +128,21 @@ internal static class LedgerMethods
     private static async Task<IReadOnlyList<Dto.Credit>> CreditAsync(PeerActors actors, object command, CancellationToken cancellationToken) =>
         ApiResults.Each((await actors.AskAsync<ActorKeys.Channels, PeerCredits>(command, cancellationToken: cancellationToken)).Credits, Of);
 
-    /// <summary>Another peer: nobody owes itself.</summary>
+    /// <summary>Parses a counterparty's peer id. Rejects this peer's own id, because a peer cannot owe itself.</summary>
     private static string Other(string named, PeerId self) =>
         Peers.Named(named, "peer") is var peer && peer != self.ToString()
             ? peer
-            : throw JsonRpcException.BadParams("'peer' is this peer itself; name the other one.");
+            : throw JsonRpcException.BadParams("'peer' is this peer's own id. Pass the counterparty's peer id.");
 
     private static long CursorOf(string? after) =>
         after is null ? 0
         : long.TryParse(after, NumberStyles.None, CultureInfo.InvariantCulture, out var cursor) ? cursor
-        : throw JsonRpcException.BadParams("'after' must be the next of an answer before.");
+        : throw JsonRpcException.BadParams("'after' must be the 'next' cursor from a previous response.");
 
-    /// <summary>An exact decimal; wei, and what no decimal holds, as text: a whole number of wei or of micro-units.</summary>
+    /// <summary>
+    /// Converts a ledger amount to an exact decimal. Amounts in wei, and amounts too large for a decimal, become a string with the integer number of wei or
+    /// micro-units.
+    /// </summary>
     private static Dto.ExactNumber Of(LedgerAmount amount) =>
         amount.Currency == "WEI" || amount.Units.Length > MaxDigits
             ? new Dto.ExactNumber(amount.Units, IsText: true)

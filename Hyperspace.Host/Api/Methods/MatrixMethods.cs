@@ -7,7 +7,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>matrix.*</c>: search over every capability that this peer knows, and votes on what it found.</summary>
+/// <summary>Implements the <c>matrix.*</c> API methods, which search all known capabilities and record votes on the results.</summary>
 internal static class MatrixMethods
 {
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>
@@ -47,10 +47,10 @@ internal static class MatrixMethods
 
     private static string IdOf(Dto.MatrixFeedback request) =>
         request.Id is not null && request.Result is not null
-            ? throw JsonRpcException.BadParams("Give 'id' or 'result', not both.")
+            ? throw JsonRpcException.BadParams("Pass either 'id' or 'result', not both.")
             : request.Id ?? request.Result?.Id ?? throw Missing("id");
 
-    private static JsonRpcException Missing(string name) => JsonRpcException.BadParams($"'{name}' is missing; give it, or a whole 'result' of matrix.search.");
+    private static JsonRpcException Missing(string name) => JsonRpcException.BadParams($"Missing parameter '{name}'. Pass it, or pass a complete matrix.search result as 'result'.");
 
     private static Dto.Hit Of(MatrixHit hit, string query) =>
         new(

@@ -6,10 +6,10 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>memory.*</c>.</summary>
+/// <summary>Implements the <c>memory.*</c> API methods.</summary>
 internal static class MemoryMethods
 {
-    // The holders that do not answer are waited for, a few seconds each.
+    // Each unresponsive replica adds a wait of a few seconds.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>
@@ -91,7 +91,7 @@ internal static class MemoryMethods
             ),
         ];
 
-    /// <summary>A note as <c>memory.recall</c> gives it.</summary>
+    /// <summary>Converts a note to a <c>memory.recall</c> result.</summary>
     internal static Dto.RecalledMemory Recalled(MemoryNote note) =>
         new(note.Id, note.Content, note.Score, note.Author, NullIfEmpty(note.SessionId.Value), note.At, note.ReplacedBy);
 

@@ -10,17 +10,17 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>micropayments.channel.*</c>: channels to other peers and from them.</summary>
+/// <summary>Implements the <c>micropayments.channel.*</c> API methods for outgoing and incoming payment channels.</summary>
 internal sealed class MicropaymentsMethods(PeerActors actors)
 {
     private const int MaxKnown = 10_000;
     private static readonly TimeSpan OnChain = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan Payment = TimeSpan.FromSeconds(60);
 
-    // It asks a chain what the wallet has there.
+    // Starting a transfer queries the wallet's balance on a chain.
     private static readonly TimeSpan BeginTransfer = TimeSpan.FromSeconds(60);
 
-    // What a channel is called by the actors never changes.
+    // A channel id's key never changes, so it is safe to cache.
     private readonly ConcurrentDictionary<string, (ChannelKey Key, Currency Currency)> _known = new(StringComparer.Ordinal);
 
     public IEnumerable<ApiMethod> All() =>
@@ -68,7 +68,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         var budget = request.Budget.ToAmount(request.Currency);
         var key = new ChannelKey(payee, budget.Currency);
 
-        // One that is open already, as after a paid call, serves as well when there is room for the budget on it.
+        // Reuse a channel that is already open, for example after a paid call, and raise its deposit if needed to cover the budget.
         var inUse = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
         if (
             inUse is { ChannelId: not null, Opening: false, Phase: ChannelPhase.Open }
@@ -87,7 +87,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
     {
         if (request.Amount == 0)
         {
-            throw JsonRpcException.Refused(new Refusal(ErrorCodes.InvalidAmount, "'amount' must be above zero."));
+            throw JsonRpcException.Refused(new Refusal(ErrorCodes.InvalidAmount, "'amount' must be greater than zero."));
         }
 
         var (key, currency) = await FindAsync(request.ChannelId, cancellationToken);
@@ -118,7 +118,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         );
     }
 
-    /// <summary>Raises the deposit of a channel to an amount in all, unless it is another one than it was looked at by now.</summary>
+    /// <summary>Raises a channel's deposit to the given total, unless the channel has been replaced since it was read.</summary>
     private async Task<Dto.Channel> RaiseAsync(PayerChannelView now, ulong depositMicro, CancellationToken cancellationToken)
     {
         var topUp = new PayerChannelCommands.TopUp(now.ChannelKey, depositMicro, now.ChannelId) { FromMicro = now.Deposit.MicroUnits };
@@ -142,7 +142,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         );
     }
 
-    /// <summary>The key of a channel that this peer pays over, and that is the one in use.</summary>
+    /// <summary>Returns the key and currency of the current outgoing channel with the given id.</summary>
     private async Task<(ChannelKey Key, Currency Currency)> FindAsync(string channelId, CancellationToken cancellationToken)
     {
         if (_known.TryGetValue(channelId, out var known))
@@ -155,13 +155,13 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
             ?? throw (
                 totals.Receiving.Any(c => c.ChannelId.Value == channelId)
                     ? JsonRpcException.Refused(
-                        new Refusal(ErrorCodes.OperationDenied, "Over this channel this peer is paid; only its payer pays over it, adds to it and closes it.")
+                        new Refusal(ErrorCodes.OperationDenied, "This peer is the channel's payee. Only the payer can pay, top up or close the channel.")
                     )
                     : Unknown()
             );
         if (found.Phase == ChannelPhase.Closed)
         {
-            throw JsonRpcException.Refused(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closed; open another one."));
+            throw JsonRpcException.Refused(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel."));
         }
 
         if (_known.Count < MaxKnown)
@@ -177,7 +177,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
 
     private static JsonRpcException Unknown() =>
         JsonRpcException.Refused(
-            new Refusal(ErrorCodes.ChannelNotFound, "This peer has no channel with this id; micropayments.channel.list shows those that it has.")
+            new Refusal(ErrorCodes.ChannelNotFound, "Channel not found. Call micropayments.channel.list to list this peer's channels.")
         );
 
     private static Dto.ChannelTransfer Of(ChannelTransferView view) =>

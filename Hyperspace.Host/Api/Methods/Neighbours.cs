@@ -9,12 +9,12 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// The connected peers in short, for who looks at them all the time. Each look has a few of them pinged in the background, those first whose latency is
-/// oldest: a thousand peers cost no more than ten.
+/// Provides a summary of the connected peers for clients that poll frequently. Each request pings a limited number of peers in the background, oldest
+/// measurement first, so the cost does not grow with the number of peers.
 /// </summary>
 internal sealed class Neighbours(ISwitch network, PingService ping, PeerActors actors, TimeProvider time)
 {
-    /// <summary>Most pings that one look begins.</summary>
+    /// <summary>The maximum number of pings that one request starts.</summary>
     private const int PingsAtOnce = 32;
 
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
@@ -22,7 +22,7 @@ internal sealed class Neighbours(ISwitch network, PingService ping, PeerActors a
     private readonly ConcurrentDictionary<PeerId, Measured> _latencies = new();
     private int _pinging;
 
-    /// <summary>Who is connected now.</summary>
+    /// <summary>Lists the currently connected peers with their latency and reputation.</summary>
     public async Task<IReadOnlyList<Dto.Neighbour>> ListAsync(CancellationToken cancellationToken)
     {
         var peers = network.ConnectedPeers;
@@ -75,7 +75,7 @@ internal sealed class Neighbours(ISwitch network, PingService ping, PeerActors a
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // It did not answer: that is what is told of it.
+            // The peer did not respond, so its latency is reported as null.
         }
 
         _latencies[peer] = new Measured(latency, time.GetTimestamp());

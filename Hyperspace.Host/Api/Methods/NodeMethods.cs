@@ -15,7 +15,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>node.*</c>: what the peer is and whom it knows.</summary>
+/// <summary>Implements the <c>node.*</c> API methods, which report the peer's identity, status and connections.</summary>
 internal sealed class NodeMethods(
     PeerOptions options,
     PeerIdentity identity,
@@ -56,7 +56,7 @@ internal sealed class NodeMethods(
 
     private Dto.StoppingPeer Stop()
     {
-        // Calls that are being answered, this one among them, are answered first.
+        // Calls in flight, including this one, complete before the server stops.
         lifetime.StopApplication();
         return new Dto.StoppingPeer(identity.PeerId.ToString());
     }

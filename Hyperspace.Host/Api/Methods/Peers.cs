@@ -3,15 +3,15 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Peers that requests name.</summary>
+/// <summary>Validates peer ids in API requests.</summary>
 internal static class Peers
 {
-    /// <summary>The peer's id, however it is written: it is known by one spelling.</summary>
-    /// <param name="text">What the request has.</param>
-    /// <param name="parameter">Where.</param>
-    /// <exception cref="JsonRpcException">It is no peer id.</exception>
+    /// <summary>Parses a peer id in any supported encoding and returns its canonical form.</summary>
+    /// <param name="text">The value from the request.</param>
+    /// <param name="parameter">The parameter's name, for the error message.</param>
+    /// <exception cref="JsonRpcException">The value is not a peer id.</exception>
     public static string Named(string text, string parameter) =>
         PeerId.TryParse(text, out var peer)
             ? peer.ToString()
-            : throw JsonRpcException.BadParams($"'{parameter}' must be a peer id, as 12D3KooW…; node.peers gives them.");
+            : throw JsonRpcException.BadParams($"'{parameter}' must be a peer id, such as 12D3KooW…. Call node.peers to list the connected peers.");
 }

@@ -6,7 +6,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>reputation.*</c>.</summary>
+/// <summary>Implements the <c>reputation.*</c> API methods.</summary>
 internal static class ReputationMethods
 {
     public static IEnumerable<ApiMethod> All(PeerActors actors) =>

@@ -4,19 +4,22 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>
-/// What a run may be rewarded with for what its tool gave, 0 to 1; pure. Runs are learnt from by it: 0 speaks against a tool, 1 for it, and
-/// <see cref="Silent"/> neither.
+/// Scores a tool's result from 0 to 1, for use as a run's reward. In learning, 0 counts against the tool, 1 counts in its favor, and <see cref="Silent"/> has
+/// no effect.
 /// </summary>
 internal static class ResultScore
 {
-    /// <summary>The tool ran well and said nothing: it may have done what it was to do, as one that sends a message.</summary>
+    /// <summary>The score for a tool that succeeded without output. Such a tool may still have done its job, for example by sending a message.</summary>
     public const double Silent = 0.5;
 
-    /// <summary>The result's own score if it has one; else 0 when the tool failed or found nothing, <see cref="Silent"/>, or 1.</summary>
-    /// <param name="ok">Whether the tool did what was asked.</param>
-    /// <param name="content">What it said.</param>
-    /// <param name="structured">The same as JSON text, if it gives some.</param>
-    /// <param name="parameters">What it was asked, as JSON text: an answer that only repeats it says nothing.</param>
+    /// <summary>
+    /// Returns the score that a successful result declares, if any. Otherwise returns 0 if the tool failed or found nothing, <see cref="Silent"/> if it
+    /// returned no output, and 1 in all other cases.
+    /// </summary>
+    /// <param name="ok">Whether the tool call succeeded.</param>
+    /// <param name="content">The tool's text output.</param>
+    /// <param name="structured">The tool's structured output as JSON text, or null if there is none.</param>
+    /// <param name="parameters">The call's parameters as JSON text. Output that only echoes the parameters counts as empty.</param>
     public static double Of(bool ok, string content, string? structured, string parameters)
     {
         if (!ok)
@@ -38,7 +41,7 @@ internal static class ResultScore
             : 1;
     }
 
-    // Of members with the same name the last one counts, as for most readers.
+    // With duplicate property names the last one wins, as in most JSON parsers.
     private static double? OwnOf(JsonElement result) =>
         result.ValueKind == JsonValueKind.Object
         && result.TryGetProperty("score", out var value)
@@ -61,8 +64,8 @@ internal static class ResultScore
     }
 
     /// <summary>
-    /// Whether collections are empty, and nothing stands beside them but flags, a status, counts of which one is 0, and what was asked:
-    /// <c>{"results":[]}</c>, <c>{"query":"x","total":0,"page":1,"hits":[]}</c>, but not <c>{"text":"…","links":[]}</c>.
+    /// Detects results that contain only empty collections, plus flags, a status, echoed parameters, or counts that include a 0. For example,
+    /// <c>{"results":[]}</c> and <c>{"query":"x","total":0,"page":1,"hits":[]}</c> are empty, but <c>{"text":"…","links":[]}</c> is not.
     /// </summary>
     private sealed class Emptiness(JsonDocument? parameters)
     {

@@ -10,7 +10,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>state.*</c> and <c>guard.*</c>.</summary>
+/// <summary>Implements the <c>state.*</c> and <c>guard.*</c> API methods.</summary>
 internal static class StateMethods
 {
     public static IEnumerable<ApiMethod> All(PeerActors actors, PeerOptions options, ActorSystem system) =>
@@ -69,11 +69,11 @@ internal static class StateMethods
             session.Trace.Count
         );
 
-    /// <summary>A session as it is now.</summary>
+    /// <summary>Returns a session's current state.</summary>
     public static Task<SessionView> SessionAsync(this PeerActors actors, string sessionId, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(new SessionId(sessionId)), cancellationToken: cancellationToken);
 
-    /// <summary>The id of the session that was begun with an idempotency key.</summary>
+    /// <summary>Derives a session id from the idempotency key that the session was started with.</summary>
     public static string SessionIdOf(string idempotencyKey) =>
         "ses_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(idempotencyKey)).AsSpan(0, 16));
 }

@@ -5,18 +5,18 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Takes a stream on behalf of one call of the local API; ends with the call.</summary>
+/// <summary>Receives a tool's token stream for one local API call, and stops when the call ends.</summary>
 internal sealed class StreamReceiverActor : HandlerActor
 {
     /// <param name="tools">The tool registry.</param>
-    /// <param name="stream">What is asked of it.</param>
-    /// <param name="take">Told tokens in order, while the provider is held back; false ends the stream.</param>
-    /// <param name="ended">Receives what the stream came to.</param>
+    /// <param name="stream">The stream command to send to the registry.</param>
+    /// <param name="take">Receives the tokens in order while the provider waits for the acknowledgment. Returning false ends the stream.</param>
+    /// <param name="ended">Completed with the stream's final result.</param>
     public StreamReceiverActor(IActorRef tools, ToolCommands.Stream stream, Func<StreamedTokens, bool> take, TaskCompletionSource<object> ended)
     {
         Receive<StreamedTokens>(tokens =>
         {
-            Sender.Tell(take(tokens) ? TokensAcknowledged.Instance : new Refusal(ErrorCodes.RateLimited, "The client does not take the tokens."));
+            Sender.Tell(take(tokens) ? TokensAcknowledged.Instance : new Refusal(ErrorCodes.RateLimited, "The client stopped accepting tokens."));
         });
         ReceiveAny(result =>
         {

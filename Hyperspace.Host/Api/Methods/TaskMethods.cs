@@ -15,10 +15,10 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>recursive.*</c>.</summary>
+/// <summary>Implements the <c>recursive.*</c> API methods.</summary>
 internal static class TaskMethods
 {
-    // A first search for workers, and the budget, come before the answer.
+    // The reply arrives only after an initial search for workers and the budget reservation.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PlanTimeout = TimeSpan.FromMinutes(5);
@@ -73,7 +73,7 @@ internal static class TaskMethods
             ),
         ];
 
-    /// <summary>A task as the API gives it.</summary>
+    /// <summary>Converts a task to its API record.</summary>
     public static Dto.TaskResult Of(TaskView task) =>
         new(
             task.Id.Value,
@@ -162,7 +162,7 @@ internal static class TaskMethods
         return document.RootElement.Clone();
     }
 
-    /// <summary>Tells a client how a task goes that it waits for.</summary>
+    /// <summary>Sends progress notifications to a client that is waiting for a task.</summary>
     private sealed class TaskWatcher : HandlerActor
     {
         public TaskWatcher(IActorRef tasks, TaskId task, INotifications client)

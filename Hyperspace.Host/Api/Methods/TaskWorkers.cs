@@ -8,12 +8,12 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>recursive.serve</c>: brings tasks to an agent for as long as its connection is open.</summary>
+/// <summary>Implements the <c>recursive.serve</c> API method, which delivers tasks to an agent while its connection is open.</summary>
 internal static class TaskWorkers
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Serves a task type on behalf of a client; again for the same type, on the terms that are given then.</summary>
+    /// <summary>Registers a client as a worker for a task type. Calling this method again for the same type replaces the earlier settings.</summary>
     public static async Task<Dto.ServedTaskType> ServeAsync(
         Dto.RecursiveServe request,
         INotifications? client,
@@ -24,7 +24,7 @@ internal static class TaskWorkers
     {
         if (client is null)
         {
-            throw JsonRpcException.BadParams("Tasks need a connection to come over: call this on the WebSocket at /ws, or accept application/x-ndjson.");
+            throw JsonRpcException.BadParams("Serving tasks requires a streaming connection. Call this method on the WebSocket at /ws, or send 'Accept: application/x-ndjson'.");
         }
 
         var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);
@@ -52,7 +52,7 @@ internal static class TaskWorkers
         return new Dto.ServedTaskType(request.TaskType, (await served.Task).ToolId.Value);
     }
 
-    /// <summary>An agent that serves until it is disposed or its client goes away.</summary>
+    /// <summary>A handle that stops the worker's relay actor when it is disposed or the client disconnects.</summary>
     private sealed class Relay(IActorRef actor, CancellationToken closed) : IDisposable
     {
         private readonly CancellationTokenRegistration _registration = closed.UnsafeRegister(_ => actor.Tell(PoisonPill.Instance), null);
@@ -64,7 +64,7 @@ internal static class TaskWorkers
         }
     }
 
-    /// <summary>One agent that serves one type.</summary>
+    /// <summary>Relays tasks of one type to one connected agent.</summary>
     private sealed class WorkerRelay : HandlerActor
     {
         public WorkerRelay(IActorRef workers, WorkerCommands.Serve serve, INotifications client, TaskCompletionSource<Serving> served)
@@ -83,7 +83,7 @@ internal static class TaskWorkers
                 );
                 if (!client.TryNotify(assigned))
                 {
-                    // It reads too slowly: when this actor stops, its tasks go to others.
+                    // The client reads too slowly. Stopping this actor reassigns its tasks to other workers.
                     Context.Stop(Self);
                 }
             });

@@ -13,7 +13,7 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>tool.*</c> and <c>bridge.*</c>.</summary>
+/// <summary>Implements the <c>tool.*</c> and <c>bridge.*</c> API methods.</summary>
 internal static class ToolMethods
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
@@ -22,7 +22,7 @@ internal static class ToolMethods
 
     private static readonly Dictionary<string, string> None = [];
 
-    // A provider is kept as it was given: without what it does not say.
+    // Store a provider's settings as they were passed, without nulls for omitted fields.
     private static readonly JsonSerializerOptions Stored = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system) =>
@@ -135,15 +135,16 @@ internal static class ToolMethods
                         registered.Available,
                         registered.Available is null
                             ? null
-                            : "This call offered nothing. Call again and name in \"tools\" what others may run; \"tools\":[\"*\"] means all."
+                            : "No tools were offered. Call again and list the tools that other peers may run in \"tools\", or pass "
+                                + "\"tools\":[\"*\"] to offer all of them."
                     );
                 }
             ),
         ];
 
-    // Clients name the folder that they work in with every call. Whether this peer sees it is up to tools that read files.
+    // Clients send their working folder with every call. Tools that read files check whether this peer can access it.
     private static string? FolderOf(string? folder) =>
         folder is null ? null
         : Path.IsPathFullyQualified(folder) ? Path.TrimEndingDirectorySeparator(folder)
-        : throw JsonRpcException.BadParams($"'folder' must be a full path, which '{folder}' is not.");
+        : throw JsonRpcException.BadParams($"'folder' must be an absolute path, but was '{folder}'.");
 }

@@ -11,13 +11,16 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary><c>tool.stream</c>.</summary>
+/// <summary>Implements the <c>tool.stream</c> API method.</summary>
 internal static class ToolStreams
 {
     private const int MaxGatheredCharacters = 1024 * 1024;
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    /// <summary>Runs a stream; its tokens are told to the client as they come or, when there is none, gathered.</summary>
+    /// <summary>
+    /// Runs a streaming tool call. Tokens are sent to the client as notifications, or buffered into the result if the connection does not support
+    /// notifications.
+    /// </summary>
     public static async Task<Dto.StreamResult> ServeAsync(
         Dto.ToolStream request,
         INotifications? client,
@@ -46,19 +49,19 @@ internal static class ToolStreams
                     ApiResults.Of(result.Receipt)
                 ),
                 Refusal refusal => throw JsonRpcException.Refused(refusal),
-                var other => throw new InvalidOperationException($"A stream does not end with {other.GetType().Name}."),
+                var other => throw new InvalidOperationException($"Unexpected stream result type: {other.GetType().Name}."),
             };
         }
         finally
         {
-            // After a client that went away, the receiver says so to the stream, and ends with it.
+            // If the client disconnected, keep the receiver running. It notifies the stream and stops when the stream ends.
             if (!cancellationToken.IsCancellationRequested)
             {
                 system.Stop(receiver);
             }
         }
 
-        // What was paid for must not be dropped: a client that reads too slowly ends its stream.
+        // Paid tokens must not be dropped, so end the stream if the client reads too slowly.
         bool Take(StreamedTokens tokens)
         {
             if (cancellationToken.IsCancellationRequested)
@@ -82,7 +85,7 @@ internal static class ToolStreams
         var perVoucher = request.TokensPerVoucher ?? Math.Max(1, request.TokensAhead / 2);
         if (perVoucher > request.TokensAhead)
         {
-            throw JsonRpcException.BadParams($"'tokensPerVoucher' must be at most tokensAhead, which is {request.TokensAhead}.");
+            throw JsonRpcException.BadParams($"'tokensPerVoucher' must not exceed 'tokensAhead' ({request.TokensAhead}).");
         }
 
         return new ToolCommands.Stream(
@@ -97,11 +100,11 @@ internal static class ToolStreams
         {
             Traceparent = TraceContext.Current,
 
-            // So many tokens by default would be a guess at what the price was meant for.
+            // A default token count would only guess at the unit of the price.
             MaxPrice =
                 request.MaxPrice is not { } most ? null
                 : request.PerTokens is { } tokens ? new ToolPrice(most.ToAmount(currency), tokens)
-                : throw JsonRpcException.BadParams("'perTokens' is missing; give the number of tokens that maxPrice is for, as tool.discover tells it."),
+                : throw JsonRpcException.BadParams("'perTokens' is required with 'maxPrice'. Pass the number of tokens that the price applies to, as returned by tool.discover."),
         };
     }
 }

@@ -16,26 +16,28 @@ namespace Hyperspace.Host.Cli.Background;
 /// <summary>A peer that outlives the process and the terminal that started it. What it prints is in <see cref="BackgroundFiles.LogFileName"/> of its data directory.</summary>
 internal static partial class BackgroundPeer
 {
-    // What was meant for that start alone.
+    // Options that apply to a single start and are not saved.
     private static readonly string[] OfOneStart = ["--detach", "-d", "--json", "--stop-with-stdin"];
 
-    /// <summary>Set for the peer itself: it leaves the session of whoever started it.</summary>
+    /// <summary>The environment variable that makes the background peer detach from its parent's terminal session.</summary>
     private const string Variable = "HYPERSPACE_BACKGROUND";
 
     private static readonly TimeSpan LongestAnswer = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Starts one on a data directory, and ends when its API answers; false when another peer runs there, or starts or stops.</summary>
+    /// <summary>
+    /// Starts a background peer and waits until its API is ready. Returns false if another peer is running, starting or stopping in the data directory.
+    /// </summary>
     /// <param name="dataDirectory">The data directory.</param>
-    /// <param name="arguments">Further arguments of <c>start</c>.</param>
-    /// <param name="cancellationToken">Ends the wait, not the peer.</param>
-    /// <exception cref="CommandException">It did not start; the message has what it said.</exception>
+    /// <param name="arguments">Additional arguments for the <c>start</c> command.</param>
+    /// <param name="cancellationToken">Cancels the wait. The peer keeps running.</param>
+    /// <exception cref="CommandException">The peer failed to start. The message includes the last line of its log.</exception>
     public static Task<bool> StartAsync(string dataDirectory, IEnumerable<string> arguments, CancellationToken cancellationToken) =>
         StartAsync(dataDirectory, arguments, [], cancellationToken);
 
     /// <summary>
-    /// As above, with the options that the peer of the data directory had last. Where it had the usual ports and others have them now, it takes free
-    /// ones, for this time: whoever looks into the data directory finds it.
+    /// Starts a background peer with the options saved from its last start. If a default port is in use, the peer uses a free port for this run only, and
+    /// clients find it through the data directory.
     /// </summary>
     /// <inheritdoc cref="StartAsync(string, IEnumerable{string}, CancellationToken)"/>
     public static Task<bool> StartAgainAsync(string dataDirectory, CancellationToken cancellationToken)
@@ -48,16 +50,21 @@ internal static partial class BackgroundPeer
         return StartAsync(dataDirectory, LastOptions(dataDirectory), PortsInstead(Configured, IsFree), cancellationToken);
     }
 
-    /// <summary>The options that a data directory's peer was last started with; none when it never was.</summary>
+    /// <summary>Returns the options that the data directory's peer was last started with, or an empty list if it was never started.</summary>
     public static IReadOnlyList<string> LastOptions(string dataDirectory)
     {
         var file = Path.Combine(dataDirectory, BackgroundFiles.ArgumentsFileName);
         return File.Exists(file) ? JsonSerializer.Deserialize<string[]>(File.ReadAllText(file))! : [];
     }
 
-    /// <summary>Variables for the usual ports that are not free. Options would be remembered, and the peer never be at its usual ports again.</summary>
-    /// <param name="variable">What the environment or the configuration file has for a variable: it stays.</param>
-    /// <param name="isFree">Whether a port of an address can be listened on.</param>
+    /// <summary>
+    /// Returns environment variables that replace occupied default ports with free ports. Command-line options are unsuitable because they would be saved, and
+    /// the peer would never return to its default ports.
+    /// </summary>
+    /// <param name="variable">
+    /// Returns a variable's value from the environment or the configuration file. Variables that are already set are not overridden.
+    /// </param>
+    /// <param name="isFree">Returns whether a port is free on an address.</param>
     internal static IReadOnlyDictionary<string, string> PortsInstead(Func<string, string?> variable, Func<IPAddress, int, bool> isFree) =>
         new[]
         {
@@ -80,11 +87,11 @@ internal static partial class BackgroundPeer
             return false;
         }
 
-        // It tells who buys what, and older versions made a directory that others may enter.
+        // The log reveals who buys which tools, and earlier versions created a directory that other users can access.
         var log = Path.Combine(dataDirectory, BackgroundFiles.LogFileName);
         PrivateFiles.Touch(log);
 
-        // A peer that was killed leaves the file; the new one writes it when it is ready.
+        // A killed peer leaves a stale URL file. The new peer rewrites the file when it is ready.
         var url = new FileInfo(Path.Combine(dataDirectory, PeerLocation.UrlFileName));
         var before = WrittenAt(url);
         var start = InBackground(["start", .. arguments], dataDirectory, log);
@@ -100,7 +107,7 @@ internal static partial class BackgroundPeer
             {
                 return process.ExitCode == DataDirectoryLock.ExitCode
                     ? false
-                    : throw new CommandException($"The peer did not start: {LastLineOf(log)} (all of it: {log})");
+                    : throw new CommandException($"The peer failed to start: {LastLineOf(log)} (full log: {log})");
             }
 
             await Task.Delay(Look, cancellationToken);
@@ -109,9 +116,9 @@ internal static partial class BackgroundPeer
         return true;
     }
 
-    /// <summary>Keeps with what options a peer was started, for whoever starts it again.</summary>
+    /// <summary>Saves a peer's start options so that it can be started again with the same options.</summary>
     /// <param name="dataDirectory">The data directory.</param>
-    /// <param name="arguments">All that stood after <c>start</c>.</param>
+    /// <param name="arguments">The command-line arguments that followed <c>start</c>.</param>
     public static void Remember(string dataDirectory, IReadOnlyList<string> arguments)
     {
         var kept = new List<string>();
@@ -127,24 +134,28 @@ internal static partial class BackgroundPeer
             }
         }
 
-        // There may be a password among them.
+        // The arguments may contain a password.
         PrivateFiles.Write(
             Path.Combine(dataDirectory, BackgroundFiles.ArgumentsFileName),
             Encoding.UTF8.GetBytes(new JsonArray([.. kept.Select(argument => (JsonNode?)argument)]).ToJsonString())
         );
     }
 
-    /// <summary>Called by each peer as it starts: one in the background is not to end with a terminal that is closed.</summary>
+    /// <summary>
+    /// Detaches a background peer from its terminal session so that closing the terminal does not stop it. Every peer calls this method at startup.
+    /// </summary>
     public static void LeaveSession()
     {
         if (Environment.GetEnvironmentVariable(Variable) is not null && !OperatingSystem.IsWindows())
         {
-            // It fails only for the leader of a group of processes, which is in nobody's session but its own.
+            // setsid fails only for a process group leader, which is already in its own session.
             _ = SetSession();
         }
     }
 
-    /// <summary>The shell appends what the peer prints to the log: the runtime can't give a process a file.</summary>
+    /// <summary>
+    /// Creates the start info for a background peer. A shell appends the peer's output to the log, because .NET cannot redirect a child's output to a file.
+    /// </summary>
     private static ProcessStartInfo InBackground(IReadOnlyList<string> arguments, string dataDirectory, string log)
     {
         var (file, first) = SelfProcess.Command();
@@ -192,7 +203,7 @@ internal static partial class BackgroundPeer
     }
 
     private static string LastLineOf(string log) =>
-        File.Exists(log) ? File.ReadLines(log).LastOrDefault(line => line.Length > 0) ?? "it said nothing" : "it said nothing";
+        File.Exists(log) ? File.ReadLines(log).LastOrDefault(line => line.Length > 0) ?? "no output" : "no output";
 
     [LibraryImport("libc", EntryPoint = "setsid", SetLastError = true)]
     private static partial int SetSession();

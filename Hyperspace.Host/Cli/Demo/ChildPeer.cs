@@ -8,13 +8,13 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Demo;
 
-/// <summary>How a child peer is started; ports are free ones of the loopback interface unless told.</summary>
-/// <param name="Name">For people.</param>
-/// <param name="DataDirectory">Its data directory; its log is beside it, with the ending <c>.log</c>.</param>
-/// <param name="Bootstrap">A peer to join through.</param>
-/// <param name="Listen">Where it listens.</param>
-/// <param name="Arguments">Further arguments of <c>start</c>.</param>
-/// <param name="IsMortal">Whether it can be told to die at a fault point.</param>
+/// <summary>Options for starting a child peer. By default, the peer listens on free loopback ports.</summary>
+/// <param name="Name">The peer's display name.</param>
+/// <param name="DataDirectory">The peer's data directory. The log file is this path with <c>.log</c> appended.</param>
+/// <param name="Bootstrap">The address of a bootstrap peer, or null for none.</param>
+/// <param name="Listen">The multiaddress to listen on.</param>
+/// <param name="Arguments">Additional arguments for the <c>start</c> command.</param>
+/// <param name="IsMortal">Whether the peer can be made to crash at a fault point.</param>
 internal sealed record ChildPeerOptions(
     string Name,
     string DataDirectory,
@@ -24,23 +24,25 @@ internal sealed record ChildPeerOptions(
     bool IsMortal = false
 )
 {
-    /// <summary>The <c>hyperspace.dll</c> of another build; null: this one.</summary>
+    /// <summary>The path of another build's <c>hyperspace.dll</c>, or null to run this build.</summary>
     public string? Program { get; init; }
 
-    /// <summary>Where it runs; null: where this process does.</summary>
+    /// <summary>The child's working directory, or null to inherit this process's.</summary>
     public string? WorkingDirectory { get; init; }
 
-    /// <summary>Variables beside those of this process.</summary>
+    /// <summary>Environment variables to set in addition to those inherited from this process.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>How long it may take to be ready. One of a cluster stands by until then.</summary>
+    /// <summary>The maximum time to wait for the peer to become ready. For a cluster process, this includes the time spent as a follower.</summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whether it has tools of its own; without them it finds only what others offer.</summary>
+    /// <summary>Whether the peer's local tools are enabled. Without them, the peer discovers only tools that other peers offer.</summary>
     public bool HasLocalTools { get; init; }
 }
 
-/// <summary>A peer in a process of its own, with its own data directory, that can't outlive this process: it stops when its standard input ends.</summary>
+/// <summary>
+/// A peer that runs in a child process with its own data directory. The child stops when its standard input closes, so it cannot outlive this process.
+/// </summary>
 internal sealed class ChildPeer : IAsyncDisposable
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
@@ -117,7 +119,7 @@ internal sealed class ChildPeer : IAsyncDisposable
             var ready = line is null ? null : StrictJson.ParseNode(line);
             return ready?["event"]?.GetValue<string>() == "ready"
                 ? new ChildPeer(options, process, ready, clock.Elapsed, logFile)
-                : throw new CommandException($"Peer {name} did not start: {line ?? "it ended at once"}. Its log: {File.ReadAllText(logFile)}");
+                : throw new CommandException($"Peer {name} failed to start: {line ?? "the process exited without output"}. Log: {File.ReadAllText(logFile)}");
         }
         catch (Exception e) when (e is OperationCanceledException or JsonException)
         {
@@ -126,22 +128,24 @@ internal sealed class ChildPeer : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends with the process, and tells its exit code.</summary>
+    /// <summary>Waits for the process to exit and returns its exit code.</summary>
     public async Task<int> ExitedAsync(CancellationToken cancellationToken)
     {
         await _process.WaitForExitAsync(cancellationToken);
         return _process.ExitCode;
     }
 
-    /// <summary>Has the process die as by kill -9 when it comes to a fault point; it must have been started as mortal.</summary>
+    /// <summary>
+    /// Makes the process crash, as with kill -9, when it reaches a fault point. The peer must have been started with fault injection enabled.
+    /// </summary>
     public void DieAt(string point)
     {
-        // Moved there whole: the process may look at any time.
+        // Write the file atomically, because the child may read it at any time.
         File.WriteAllText(_fault + ".new", point);
         File.Move(_fault + ".new", _fault, overwrite: true);
     }
 
-    /// <summary>Ends the process at once (SIGKILL), as a crash would.</summary>
+    /// <summary>Kills the process immediately (SIGKILL) to simulate a crash.</summary>
     public void Kill() => _process.Kill();
 
     public async ValueTask DisposeAsync()
@@ -186,7 +190,7 @@ internal sealed class ChildPeer : IAsyncDisposable
             start.Environment[name] = value;
         }
 
-        // Not an option: an older build would refuse it.
+        // Use an environment variable, because an earlier build would reject an unknown option.
         start.Environment["HYPERSPACE_LOCAL_TOOLS"] = options.HasLocalTools ? LocalToolsOption.All : LocalToolsOption.None;
 
         return System.Diagnostics.Process.Start(start)!;

@@ -1,11 +1,11 @@
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>Lines of a stream, none longer than a limit: of one that is, null is given instead and its rest is skipped.</summary>
+/// <summary>Reads lines from a stream with a maximum line length. A line that is too long is skipped and reported as null.</summary>
 internal static class InputLines
 {
     private const int Chunk = 64 * 1024;
 
-    /// <summary>Reads, waiting on the caller's thread, until the stream ends; an unfinished last line counts. Empty lines are left out.</summary>
+    /// <summary>Reads lines until the stream ends, blocking the calling thread. Includes an unterminated last line and skips empty lines.</summary>
     public static IEnumerable<byte[]?> Read(Stream stream, int maxLength)
     {
         var chunk = new byte[Chunk];

@@ -1,6 +1,8 @@
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>Latencies in buckets that are each 1% wider than the one before: percentiles of any number of them in constant memory. Not thread-safe.</summary>
+/// <summary>
+/// A latency histogram whose buckets grow by 1% each, which gives percentiles for any number of samples in constant memory. This type is not thread-safe.
+/// </summary>
 internal sealed class LatencyHistogram
 {
     // From 1 µs to over 1,000 s.
@@ -9,7 +11,7 @@ internal sealed class LatencyHistogram
     private readonly long[] _counts = new long[Buckets];
     private long _total;
 
-    /// <summary>The longest latency, in milliseconds.</summary>
+    /// <summary>The maximum recorded latency, in milliseconds.</summary>
     public double MaxMilliseconds { get; private set; }
 
     public void Add(double milliseconds)
@@ -20,7 +22,7 @@ internal sealed class LatencyHistogram
         _total++;
     }
 
-    /// <summary>In milliseconds, to 1%; null of none.</summary>
+    /// <summary>Returns the latency at a quantile in milliseconds, accurate to 1%, or null if there are no samples.</summary>
     public double? Percentile(double share)
     {
         var before = (long)(_total * share);

@@ -8,41 +8,44 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary><c>hyperspace net</c>: libp2p alone, driven by JSON lines. Nothing here may touch Akka, nor what does: it would be loaded.</summary>
+/// <summary>
+/// The <c>hyperspace net</c> command, which runs a bare libp2p peer controlled by JSON lines. This code must not reference Akka, even indirectly, or its
+/// assemblies would be loaded.
+/// </summary>
 internal static class NetCommand
 {
-    /// <summary>The verb.</summary>
+    /// <summary>The command's name.</summary>
     public const string Name = "net";
 
     public static Command Create()
     {
         var listen = new Option<string[]>("--listen")
         {
-            Description = "Multiaddr to listen on; may be repeated (default /ip4/127.0.0.1/tcp/0).",
+            Description = "Multiaddr to listen on; may be repeated (default: /ip4/127.0.0.1/tcp/0).",
             AllowMultipleArgumentsPerToken = true,
         };
         var seed = new Option<string?>("--seed")
         {
-            Description = "A whole number that gives the peer a key that is always the same; never for a peer that matters.",
+            Description = "Integer seed for a deterministic peer key. Use it for testing only.",
         };
         var protocol = new Option<string>("--dht-protocol")
         {
-            Description = "The DHT's protocol id.",
+            Description = "DHT protocol id.",
             DefaultValueFactory = _ => new KademliaOptions().ProtocolId,
         };
         var mode = new Option<string>("--dht-mode")
         {
-            Description = "server, or client: asks, but holds nothing for others.",
+            Description = "DHT mode: server, or client to query without storing records for other peers.",
             DefaultValueFactory = _ => "server",
         };
         var messageId = new Option<string>("--message-id")
         {
-            Description = "Form of gossip's message ids: js, or spec, which is also go's.",
+            Description = "Gossip message id format: js, or spec (also used by go-libp2p).",
             DefaultValueFactory = _ => "js",
         };
         var command = new Command(
             Name,
-            "Run a bare libp2p peer for diagnosis: commands are JSON lines on standard input, answers and messages JSON lines on standard output."
+            "Run a bare libp2p peer for diagnostics. Reads commands from stdin and writes responses and messages to stdout, all as JSON lines."
         )
         {
             listen,
@@ -79,15 +82,15 @@ internal static class NetCommand
     private static Multiaddr AddressOf(string text) =>
         Multiaddr.TryParse(text, out var address)
             ? address
-            : throw CommandException.Usage($"--listen: '{text}' is not a multiaddr, as /ip4/127.0.0.1/tcp/7421.");
+            : throw CommandException.Usage($"--listen: invalid multiaddr '{text}'. Use an address such as /ip4/127.0.0.1/tcp/7421.");
 
     private static ulong SeedOf(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seed)
             ? seed
-            : throw CommandException.Usage($"--seed: '{text}' is not a whole number from 0 to {ulong.MaxValue}.");
+            : throw CommandException.Usage($"--seed: invalid value '{text}'. Use an integer from 0 to {ulong.MaxValue}.");
 
     private static string ProtocolOf(string text) =>
-        text.Length > 1 && text[0] == '/' ? text : throw CommandException.Usage($"--dht-protocol: '{text}' is not a protocol id, as /ipfs/kad/1.0.0.");
+        text.Length > 1 && text[0] == '/' ? text : throw CommandException.Usage($"--dht-protocol: invalid protocol id '{text}'. Use an id such as /ipfs/kad/1.0.0.");
 
     private static T OneOf<T>(string option, string text, params (string Name, T Value)[] choices)
     {
@@ -99,6 +102,6 @@ internal static class NetCommand
             }
         }
 
-        throw CommandException.Usage($"{option}: give {string.Join(" or ", choices.Select(c => c.Name))}, not '{text}'.");
+        throw CommandException.Usage($"{option}: invalid value '{text}'. Use {string.Join(" or ", choices.Select(c => c.Name))}.");
     }
 }

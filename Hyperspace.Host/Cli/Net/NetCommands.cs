@@ -4,7 +4,10 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>What the commands do: connections and streams here, gossip in <see cref="NetGossipCommands"/>, the DHT in <see cref="NetDhtCommands"/>.</summary>
+/// <summary>
+/// Dispatches the commands of <c>hyperspace net</c> and implements those for connections and streams. Gossip commands are in <see cref="NetGossipCommands"/>,
+/// and DHT commands are in <see cref="NetDhtCommands"/>.
+/// </summary>
 internal sealed class NetCommands : IDisposable
 {
     private const int MaxCount = 100_000;
@@ -41,34 +44,34 @@ internal sealed class NetCommands : IDisposable
         };
     }
 
-    /// <exception cref="NetRequestException">The request cannot be meant.</exception>
+    /// <exception cref="NetRequestException">The request is invalid.</exception>
     public Task<NetReply> RunAsync(NetRequest request, CancellationToken cancellationToken) =>
         _commands.TryGetValue(request.Cmd ?? "", out var command)
             ? command(request, cancellationToken)
-            : throw new NetRequestException($"cmd: '{request.Cmd}' is no command; give one of {string.Join(", ", _commands.Keys.Append("quit"))}.");
+            : throw new NetRequestException($"cmd: unknown command '{request.Cmd}'. Use one of: {string.Join(", ", _commands.Keys.Append("quit"))}.");
 
     public void Dispose() => _gossip.Dispose();
 
-    /// <summary>A field that must be there.</summary>
-    public static string Required(string? value, string name) => value is { Length: > 0 } ? value : throw new NetRequestException($"{name}: give it.");
+    /// <summary>Returns the value of a required field, or throws if it is missing or empty.</summary>
+    public static string Required(string? value, string name) => value is { Length: > 0 } ? value : throw new NetRequestException($"{name}: this field is required.");
 
-    /// <summary>The peer id in a field that must be there.</summary>
+    /// <summary>Parses the request's required peer id.</summary>
     public static PeerId PeerOf(NetRequest request) =>
         PeerId.TryParse(Required(request.Peer, "peer"), out var peer)
             ? peer
-            : throw new NetRequestException($"peer: '{request.Peer}' is not a peer id, as 12D3KooW….");
+            : throw new NetRequestException($"peer: invalid peer id '{request.Peer}'. Use an id such as 12D3KooW….");
 
-    /// <summary>A number in a field that has bounds.</summary>
+    /// <summary>Returns an integer field's value or its default, or throws if the value is out of range.</summary>
     public static int Within(int? value, string name, int fallback, int min, int max) =>
         (value ?? fallback) is var number && number >= min && number <= max
             ? number
-            : throw new NetRequestException($"{name}: give a whole number from {min} to {max}.");
+            : throw new NetRequestException($"{name}: expected an integer from {min} to {max}.");
 
     private async Task<NetReply> DialAsync(NetRequest request, CancellationToken cancellationToken)
     {
         if (!Multiaddr.TryParse(Required(request.Ma, "ma"), out var address))
         {
-            throw new NetRequestException($"ma: '{request.Ma}' is not a multiaddr, as /ip4/127.0.0.1/tcp/7421/p2p/12D3KooW….");
+            throw new NetRequestException($"ma: invalid multiaddr '{request.Ma}'. Use an address such as /ip4/127.0.0.1/tcp/7421/p2p/12D3KooW….");
         }
 
         var start = Stopwatch.GetTimestamp();

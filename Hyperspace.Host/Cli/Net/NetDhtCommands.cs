@@ -7,8 +7,8 @@ using Hyperspace.Libp2p.ContentRouting;
 namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
-/// The commands of the DHT. Records have text or base64 keys; what is provided is named by text, of which the key is the SHA-256 multihash,
-/// or by that multihash in base64.
+/// Implements the DHT commands of <c>hyperspace net</c>. Record keys are text or base64. Provider keys are either text, which is hashed to a SHA-256 multihash,
+/// or that multihash in base64.
 /// </summary>
 internal sealed class NetDhtCommands(IContentRouting routing)
 {
@@ -19,7 +19,7 @@ internal sealed class NetDhtCommands(IContentRouting routing)
 
     public async Task<NetReply> PutAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var value = request.ValueBase64 ?? Encoding.UTF8.GetBytes(request.Value ?? throw new NetRequestException("value: give it, or valueBase64."));
+        var value = request.ValueBase64 ?? Encoding.UTF8.GetBytes(request.Value ?? throw new NetRequestException("value: either value or valueBase64 is required."));
         var start = Stopwatch.GetTimestamp();
         var stored = await routing.PutValueAsync(KeyOf(request), value, cancellationToken);
         return new StoredReply(stored, Stopwatch.GetElapsedTime(start).TotalMilliseconds);
@@ -80,6 +80,6 @@ internal sealed class NetDhtCommands(IContentRouting routing)
 
         return multihash.Length == MultihashLength && multihash.AsSpan().StartsWith(Sha256Prefix)
             ? multihash
-            : throw new NetRequestException("keyBase64: give a SHA-256 multihash, 34 bytes that begin with 12 20, or text as key.");
+            : throw new NetRequestException("keyBase64: expected a SHA-256 multihash (34 bytes starting with 0x12 0x20). To use text, pass it as key.");
     }
 }

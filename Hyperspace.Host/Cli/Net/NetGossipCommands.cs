@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>The commands of gossip.</summary>
+/// <summary>Implements the gossip commands of <c>hyperspace net</c>.</summary>
 internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput output) : IDisposable
 {
     private const int MaxInline = 64 * 1024;
@@ -23,7 +23,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         {
             if (_subscriptions.ContainsKey(topic))
             {
-                throw new NetRequestException($"topic: '{topic}' is subscribed to already; unsubscribe first.");
+                throw new NetRequestException($"topic: already subscribed to '{topic}'. Unsubscribe first.");
             }
 
             var meter = request.Quiet ? new ReceivedMeter() : null;
@@ -40,7 +40,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         {
             if (!_subscriptions.Remove(topic, out var subscription))
             {
-                throw new NetRequestException($"topic: '{topic}' is not subscribed to.");
+                throw new NetRequestException($"topic: not subscribed to '{topic}'.");
             }
 
             subscription.Handle.Dispose();
@@ -55,14 +55,14 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         return new TopicReply([.. pubSub.MeshOf(topic).Select(p => p.ToString())], [.. pubSub.SubscribersOf(topic).Select(p => p.ToString())]);
     }
 
-    /// <summary>What a quiet subscription got since it began or was last reset.</summary>
+    /// <summary>Returns the statistics of a quiet subscription since it started or was last reset.</summary>
     public NetReply Received(NetRequest request)
     {
         var topic = NetCommands.Required(request.Topic, "topic");
         lock (_gate)
         {
             return _subscriptions.GetValueOrDefault(topic).Meter?.Read(request.Reset)
-                ?? throw new NetRequestException($"topic: '{topic}' is not subscribed to quietly; subscribe with quiet first.");
+                ?? throw new NetRequestException($"topic: no quiet subscription to '{topic}'. Subscribe with \"quiet\":true first.");
         }
     }
 
@@ -79,11 +79,11 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
             return new PublishReply(1, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.SubscribersOf(topic).Count, Convert.ToBase64String(id.Span));
         }
 
-        var size = NetCommands.Within(request.Size ?? throw new NetRequestException("data: give it, or dataBase64, or size."), "size", 0, 0, 1 << 20);
+        var size = NetCommands.Within(request.Size ?? throw new NetRequestException("data: one of data, dataBase64 or size is required."), "size", 0, 0, 1 << 20);
         var count = NetCommands.Within(request.Count, "count", 1, 1, int.MaxValue);
         if (request.Rate is { } rate and not (> 0 and <= MaxRate))
         {
-            throw new NetRequestException($"rate: give messages per second, above 0 and up to {MaxRate}.");
+            throw new NetRequestException($"rate: expected messages per second, greater than 0 and at most {MaxRate}.");
         }
 
         await PublishManyAsync(topic, size, count, request.Rate, cancellationToken);
@@ -103,7 +103,9 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         }
     }
 
-    /// <summary>At a rate, or as fast as the peers take them. Each message is other bytes, and says when it left.</summary>
+    /// <summary>
+    /// Publishes messages at the given rate, or as fast as peers accept them. Each message is stamped with its send time, so the payloads differ.
+    /// </summary>
     private async Task PublishManyAsync(string topic, int size, int count, double? rate, CancellationToken cancellationToken)
     {
         var data = RandomNumberGenerator.GetBytes(size);

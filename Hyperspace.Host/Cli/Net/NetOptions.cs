@@ -4,10 +4,10 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>How a diagnostic peer is set up.</summary>
-/// <param name="Listen">Where it listens; none: it only dials.</param>
-/// <param name="Seed">Gives a key that is always the same; null makes a new one.</param>
+/// <summary>Options for the diagnostic peer of <c>hyperspace net</c>.</summary>
+/// <param name="Listen">The addresses to listen on. If the list is empty, the peer only dials.</param>
+/// <param name="Seed">The seed for a deterministic key, or null to generate a random key.</param>
 /// <param name="DhtProtocol">The DHT's protocol id.</param>
-/// <param name="DhtMode">Whether it holds records for others.</param>
-/// <param name="MessageId">The form of gossip's message ids.</param>
+/// <param name="DhtMode">The DHT mode, which determines whether the peer stores records for other peers.</param>
+/// <param name="MessageId">The format of gossip message ids.</param>
 internal sealed record NetOptions(IReadOnlyList<Multiaddr> Listen, ulong? Seed, string DhtProtocol, KademliaMode DhtMode, MessageIdForm MessageId);

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>Lines of JSON on one stream, each written whole. A reader that is slow holds the writers back.</summary>
+/// <summary>Writes JSON lines to a stream without interleaving them. A slow reader blocks the writers.</summary>
 internal sealed class NetOutput(Stream stream) : IDisposable
 {
     private readonly Lock _gate = new();

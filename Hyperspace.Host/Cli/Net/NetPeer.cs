@@ -10,7 +10,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>A switch and what runs over it: ping, echo, perf, GossipSub and Kademlia.</summary>
+/// <summary>A bare libp2p peer, consisting of a switch with the ping, echo, perf, GossipSub and Kademlia protocols.</summary>
 internal sealed class NetPeer : IAsyncDisposable
 {
     private const int SeedLength = 32;
@@ -47,7 +47,7 @@ internal sealed class NetPeer : IAsyncDisposable
 
     public KademliaService Routing { get; }
 
-    /// <exception cref="IOException">An address cannot be listened on.</exception>
+    /// <exception cref="IOException">A listen address cannot be bound.</exception>
     public static async Task<NetPeer> StartAsync(NetOptions options, CancellationToken cancellationToken)
     {
         var peer = new NetPeer(options.Seed is { } seed ? KeyOf(seed) : KeyPair.Generate(), options);
@@ -64,8 +64,8 @@ internal sealed class NetPeer : IAsyncDisposable
     }
 
     /// <summary>
-    /// The key of a seed: the number, little-endian, is the start of the 32 bytes. rust-libp2p's examples make theirs so, and known peer
-    /// ids help.
+    /// Derives a key pair from a number, which is written little-endian at the start of the 32-byte seed. The rust-libp2p examples derive keys the same way, so
+    /// their known peer ids apply.
     /// </summary>
     public static KeyPair KeyOf(ulong seed)
     {
@@ -82,7 +82,9 @@ internal sealed class NetPeer : IAsyncDisposable
         _keys.Dispose();
     }
 
-    /// <summary>Records of any namespace are good; of several, all peers choose the one whose bytes come last.</summary>
+    /// <summary>
+    /// Accepts records of any namespace. Among conflicting values it selects the lexicographically greatest, so all peers choose the same value.
+    /// </summary>
     private sealed class AnyRecord : IRecordValidator
     {
         public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => true;

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>An answer: the command's id, and whether it went well.</summary>
+/// <summary>The base response to a <c>hyperspace net</c> command, with the command's id and a success flag.</summary>
 internal record NetReply
 {
     [JsonPropertyOrder(-2)]
@@ -87,7 +87,7 @@ internal sealed record ListeningEvent(string PeerId, IReadOnlyList<string> Addrs
     public string Event => "listening";
 }
 
-/// <summary>A gossip message: its text, or base64 when it is no UTF-8, or only a digest when it is long.</summary>
+/// <summary>A received gossip message. The payload is given as text, as base64 if it is not valid UTF-8, or as a digest if it is large.</summary>
 internal sealed record MessageEvent(string Topic, string From, string Seqno, int Size)
 {
     [JsonPropertyOrder(-1)]
@@ -103,7 +103,7 @@ internal sealed record MessageEvent(string Topic, string From, string Seqno, int
     public string? Sha256 { get; init; }
 }
 
-/// <summary>Serializers made at compile time: nothing is reflected on at start-up.</summary>
+/// <summary>Source-generated JSON serializers, which avoid reflection at startup.</summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(NetRequest))]
 [JsonSerializable(typeof(NetReply))]
@@ -132,6 +132,6 @@ internal sealed partial class NetJson : JsonSerializerContext
         Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>With text as it is: what reads the lines is no browser.</summary>
+    /// <summary>The serializer context for JSON lines. It does not escape text for HTML, because the output is not read by a browser.</summary>
     public static NetJson Lines { get; } = new(Plain);
 }

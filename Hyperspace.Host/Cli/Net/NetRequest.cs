@@ -3,10 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>A line of standard input: which command, and whatever that command takes. <c>docs/net.md</c> lists them.</summary>
+/// <summary>A command read from standard input, with the fields of all commands. <c>docs/net.md</c> lists the commands.</summary>
 internal sealed record NetRequest
 {
-    /// <summary>Comes back with the answer; any JSON.</summary>
+    /// <summary>The request id, which can be any JSON value and is echoed in the response.</summary>
     public JsonElement? Id { get; init; }
 
     public string? Cmd { get; init; }
@@ -27,7 +27,7 @@ internal sealed record NetRequest
 
     public int? Count { get; init; }
 
-    /// <summary>Messages per second.</summary>
+    /// <summary>The publish rate, in messages per second.</summary>
     public double? Rate { get; init; }
 
     public bool Quiet { get; init; }
@@ -52,13 +52,13 @@ internal sealed record NetRequest
 
     public ulong Download { get; init; }
 
-    /// <summary>How long the command may take, in milliseconds.</summary>
+    /// <summary>The command's timeout, in milliseconds.</summary>
     public int? TimeoutMs { get; init; }
 
-    /// <summary>What no command takes.</summary>
+    /// <summary>The fields that no command recognizes.</summary>
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? Unknown { get; set; }
 }
 
-/// <summary>A line of standard input cannot be meant; the message says what is wrong with it.</summary>
+/// <summary>The exception that is thrown when a line of standard input is not a valid command.</summary>
 internal sealed class NetRequestException(string message) : Exception(message);

@@ -4,16 +4,18 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Host.Cli.Net;
 
-/// <summary>Reads commands, runs them at the same time, and answers each; ends with its input, with <c>quit</c>, or when told to.</summary>
+/// <summary>
+/// Reads commands, runs them concurrently and writes a response for each. The session ends at the end of input, on <c>quit</c>, or on cancellation.
+/// </summary>
 internal sealed class NetSession(NetPeer peer, NetOutput output)
 {
-    /// <summary>Longest line of input, in bytes: the largest gossip message in base64, and room.</summary>
+    /// <summary>The maximum length of an input line, in bytes. This fits the largest gossip message in base64, with headroom.</summary>
     public const int MaxLine = 2 << 20;
 
-    /// <summary>Commands under way at once; more are refused.</summary>
+    /// <summary>The maximum number of commands in flight. Further commands are rejected.</summary>
     public const int MaxCommands = 256;
 
-    // Who pipes a few commands in and then nothing wants their answers; who died wants nothing.
+    // A script that pipes in a few commands still needs their responses, but a parent that crashed does not, so the wait is short.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(60);
 
@@ -25,14 +27,17 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
     private readonly TaskCompletionSource<NetRequest?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stop = new();
 
-    /// <summary>Says where the peer listens, and serves until the end; what is under way then gets a few seconds, but none after <c>quit</c>.</summary>
+    /// <summary>
+    /// Writes the peer's listen addresses and serves commands until the session ends. At the end of input, commands in flight get a few seconds to finish.
+    /// <c>quit</c> cancels them immediately.
+    /// </summary>
     public async Task RunAsync(Stream input, CancellationToken cancellationToken)
     {
         output.Write(
             new ListeningEvent(peer.Switch.LocalPeer.ToString(), [.. peer.Switch.ListenAddresses.Select(a => a.WithPeer(peer.Switch.LocalPeer).ToString())])
         );
 
-        // A thread of its own: reading the console blocks, also where it says async.
+        // Use a dedicated thread, because console reads block even through the async API.
         new Thread(() => Read(input)) { IsBackground = true, Name = "stdin" }.Start();
         NetRequest? quit;
         await using (cancellationToken.Register(() => _ended.TrySetResult(null)))
@@ -76,7 +81,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         }
         catch (IOException)
         {
-            // An input that breaks has ended.
+            // Treat a read error as the end of input.
         }
 
         _ended.TrySetResult(null);
@@ -86,7 +91,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
     {
         if (line is null)
         {
-            output.Write(new FailureReply($"The line is longer than {MaxLine} bytes; it was skipped."));
+            output.Write(new FailureReply($"The line exceeds {MaxLine} bytes and was skipped."));
             return null;
         }
 
@@ -96,7 +101,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
             var request = JsonSerializer.Deserialize(line, NetJson.Lines.NetRequest);
             if (request is null)
             {
-                output.Write(new FailureReply("The line is null; give a JSON object with id and cmd."));
+                output.Write(new FailureReply("The line is JSON null. Send a JSON object with id and cmd."));
             }
             else if (request.Unknown is { } others && KnownNames.Refuse(others.Keys, Fields, "field") is { } unknown)
             {
@@ -112,8 +117,8 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
             output.Write(
                 new FailureReply(
                     e.Path is ['$', '.', .. var field]
-                        ? $"{field}: the value is of another kind than this field's."
-                        : "The line is not a JSON object; give one with id and cmd."
+                        ? $"{field}: the value has the wrong type."
+                        : "The line is not a JSON object. Send a JSON object with id and cmd."
                 )
                 {
                     Id = IdOf(line),
@@ -124,7 +129,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         return null;
     }
 
-    /// <summary>The id of a line that is JSON, but has a field of a wrong kind.</summary>
+    /// <summary>Reads the id from a line that is valid JSON but has a field of the wrong type. Returns null if there is no id.</summary>
     private static JsonElement? IdOf(byte[] line)
     {
         try
@@ -144,7 +149,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         {
             if (_running.Count >= MaxCommands)
             {
-                output.Write(new FailureReply($"{MaxCommands} commands are under way; wait for an answer before the next one.") { Id = request.Id });
+                output.Write(new FailureReply($"Too many commands in flight; the maximum is {MaxCommands}. Wait for a response before sending another command.") { Id = request.Id });
                 return;
             }
 
@@ -172,7 +177,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
 
     private async Task AnswerAsync(NetRequest request)
     {
-        // Publishing has an end of its own.
+        // A publish command ends after its last message, so it has no default timeout.
         using var late = request is { Cmd: "publish", TimeoutMs: null }
             ? new CancellationTokenSource()
             : new CancellationTokenSource(request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(Math.Max(ms, 1)) : DefaultTimeout);
@@ -184,7 +189,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         }
         catch (OperationCanceledException)
         {
-            reply = new FailureReply(_stop.IsCancellationRequested ? "The peer stops." : $"{request.Cmd} was not done in time; give a longer timeoutMs.");
+            reply = new FailureReply(_stop.IsCancellationRequested ? "The peer is shutting down." : $"{request.Cmd} timed out. Increase timeoutMs.");
         }
         catch (Exception e) when (e is NetRequestException or IOException or FormatException or ArgumentException or UnfitMessageException)
         {
@@ -192,7 +197,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         }
         catch (Exception e)
         {
-            // A bug, told where it was met: the peer goes on with other commands, and its stack is on stderr.
+            // This is a bug. Write the stack trace to stderr, fail this command and keep serving the others.
             await Console.Error.WriteLineAsync(e.ToString());
             reply = new FailureReply($"{request.Cmd} failed: {e.GetType().Name}: {e.Message}");
         }

@@ -5,8 +5,8 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Host.Cli.Net;
 
 /// <summary>
-/// Counts messages, and tells the latency of those that <see cref="Stamp"/> has marked. Stamps are the system's
-/// monotonic clock, so they mean something between processes of one machine only.
+/// Counts received messages and measures the latency of those marked by <see cref="Stamp"/>. Timestamps come from the system's monotonic clock, so latencies
+/// are valid only between processes on the same machine.
 /// </summary>
 internal sealed class ReceivedMeter
 {
@@ -19,7 +19,7 @@ internal sealed class ReceivedMeter
 
     private static ReadOnlySpan<byte> Mark => "hs-stamp"u8;
 
-    /// <summary>Writes the mark and the time in nanoseconds over the first 16 bytes; shorter data stays as it is.</summary>
+    /// <summary>Overwrites the first 16 bytes with a marker and the current time in nanoseconds. Shorter data is left unchanged.</summary>
     public static void Stamp(Span<byte> data)
     {
         if (data.Length >= StampLength)

@@ -5,22 +5,22 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The options of <c>start</c> for its log.</summary>
+/// <summary>The logging options of the <c>start</c> command.</summary>
 internal sealed class LogOptions
 {
     private const string Text = "text";
     private const string Json = "json";
 
-    /// <summary><c>--log</c>.</summary>
+    /// <summary>The <c>--log</c> option.</summary>
     public Option<string?> Level { get; } =
-        new("--log") { Description = "What is logged to stderr: Debug, Information, Warning or Error (environment: HYPERSPACE_LOG; default Information)." };
+        new("--log") { Description = "Minimum level to log to stderr: Debug, Information, Warning or Error (environment: HYPERSPACE_LOG; default: Information)." };
 
-    /// <summary><c>--log-format</c>.</summary>
+    /// <summary>The <c>--log-format</c> option.</summary>
     public Option<string?> Format { get; } =
-        new("--log-format") { Description = "text, for people, or json: an object a line (environment: HYPERSPACE_LOG_FORMAT; default text)." };
+        new("--log-format") { Description = "Log format: text, or json for one object per line (environment: HYPERSPACE_LOG_FORMAT; default: text)." };
 
-    /// <summary>What was chosen.</summary>
-    /// <exception cref="CommandException">A value is none that can be.</exception>
+    /// <summary>Returns the log settings that the user selected.</summary>
+    /// <exception cref="CommandException">The log level or format is invalid.</exception>
     public LogSettings Read(ParseResult parsed)
     {
         var format = Settings.Given(parsed, Format, "LOG_FORMAT", Text);
@@ -30,7 +30,7 @@ internal sealed class LogOptions
             {
                 Text => false,
                 Json => true,
-                _ => throw CommandException.Usage($"{format.Source}: '{format.Text}' is neither {Text} nor {Json}."),
+                _ => throw CommandException.Usage($"{format.Source}: invalid log format '{format.Text}'. Use {Text} or {Json}."),
             }
         );
     }

@@ -5,14 +5,14 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// The lines of a Claude Code transcript: <c>user</c> has what a person wrote and what tools gave back, <c>assistant</c> what the model said and
-/// called. The format has no published description; what isn't known is passed over.
+/// Parses the lines of a Claude Code transcript. <c>user</c> lines hold user input and tool results, and <c>assistant</c> lines hold model output and tool
+/// calls. The format is undocumented, so unrecognized content is skipped.
 /// </summary>
 internal static partial class ClaudeCodeLines
 {
     public static void Read(JsonElement line, RunCollector runs)
     {
-        // Sub-agents work on a request of the agent, not of a person.
+        // Skip subagents, because their requests come from the agent and not from the user.
         if (line.IsTrue("isSidechain"))
         {
             return;
@@ -53,7 +53,7 @@ internal static partial class ClaudeCodeLines
         {
             runs.Request(string.Join(' ', Command().Matches(text).Select(part => part.Groups[1].Value)).Trim(), at);
         }
-        // Other tags hold what the program added.
+        // Other tags contain text that Claude Code inserted.
         else if (text.Length > 0 && !Tag().IsMatch(text[..Math.Min(text.Length, 64)]))
         {
             runs.Request(text, at);

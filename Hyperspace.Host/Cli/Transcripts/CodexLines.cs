@@ -5,8 +5,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// The lines of a Codex rollout: <c>session_meta</c> and <c>turn_context</c> tell where it works, <c>response_item</c> what the model said and called, and
-/// <c>event_msg</c> what the person wrote (codex-rs/protocol: RolloutItem, ResponseItem, EventMsg).
+/// Parses the lines of a Codex rollout file. <c>session_meta</c> and <c>turn_context</c> hold the working directory, <c>response_item</c> holds model output
+/// and tool calls, and <c>event_msg</c> holds user input (codex-rs/protocol: RolloutItem, ResponseItem, EventMsg).
 /// </summary>
 internal static partial class CodexLines
 {
@@ -24,7 +24,7 @@ internal static partial class CodexLines
             case ("event_msg", "user_message"):
                 runs.Request(payload.Text("message") ?? "", at);
                 break;
-            // Since 2026 what was written is an item like others.
+            // Since 2026, a user message is logged as a regular item.
             case ("event_msg", "item_completed") when payload.Member("item") is { } item && item.Text("type") == "UserMessage":
                 runs.Request(item.Member("content").Texts(), at);
                 break;
@@ -47,7 +47,7 @@ internal static partial class CodexLines
                 runs.Call(CallId(payload), "local_shell", payload.Member("action") ?? default, at);
                 break;
             case ("response_item", "web_search_call"):
-                // The model's provider runs it: there is no line for its result.
+                // The model provider runs the search, so the transcript has no result line.
                 runs.Call(CallId(payload), "web_search", payload.Member("action") ?? default, at);
                 runs.Result(CallId(payload), "", payload.Text("status") != "failed", at);
                 break;
@@ -59,7 +59,9 @@ internal static partial class CodexLines
 
     private static string CallId(JsonElement payload) => payload.Text("call_id") ?? payload.Text("id") ?? "";
 
-    /// <summary>A text, blocks of text, or an object with both; commands tell their exit code in it.</summary>
+    /// <summary>
+    /// Reads a tool's output, which is a string, a list of text blocks, or an object that wraps either. The output of a shell command includes its exit code.
+    /// </summary>
     private static void ReadOutput(JsonElement payload, DateTimeOffset? time, RunCollector runs)
     {
         var output = payload.Member("output");

@@ -4,7 +4,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>An <c>AnyValue</c> of OTLP in JSON (<c>{"kvlistValue":{"values":[{"key":…,"value":…}]}}</c>) as the plain JSON that it stands for.</summary>
+/// <summary>Converts an OTLP JSON <c>AnyValue</c>, such as <c>{"kvlistValue":{"values":[{"key":…,"value":…}]}}</c>, to plain JSON.</summary>
 internal static class OtlpValue
 {
     public static JsonElement Plain(JsonElement value) =>

@@ -2,12 +2,15 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>Names that this machine knows of the person: of the account, and in git's configuration their own and where their work is pushed to.</summary>
+/// <summary>
+/// Collects strings that identify the local user, for redaction: the account name, the home folder, and the names, emails and remote URLs in the git
+/// configuration.
+/// </summary>
 internal static partial class OwnNames
 {
     private const int MaxFileBytes = 64 * 1024;
 
-    /// <summary>Those for work in some folders.</summary>
+    /// <summary>Returns the user's identifiers, including those from the git repositories that contain the given folders.</summary>
     public static IEnumerable<string> Of(IEnumerable<string> folders)
     {
         var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
@@ -21,14 +24,14 @@ internal static partial class OwnNames
         return [Environment.UserName, home, .. files.SelectMany(InFile)];
     }
 
-    /// <summary>A folder of this machine's form: a transcript may come from anywhere, and must not make this machine ask another one.</summary>
+    /// <summary>Returns whether a folder is an absolute local path. A transcript is untrusted and must not cause access to another machine.</summary>
     private static bool IsLocal(string folder) =>
         Path.IsPathFullyQualified(folder)
         && !folder.StartsWith(@"\\", StringComparison.Ordinal)
         && !folder.StartsWith("//", StringComparison.Ordinal)
         && folder.IndexOfAny(Path.GetInvalidPathChars()) < 0;
 
-    /// <summary>A folder and those that it is in: any of them may be the repository's.</summary>
+    /// <summary>Returns a folder and its ancestors, any of which can be the repository root.</summary>
     private static IEnumerable<string> Upwards(string folder)
     {
         for (var at = folder; at is not null; at = Path.GetDirectoryName(at))
@@ -46,7 +49,7 @@ internal static partial class OwnNames
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Console.Error.WriteLine($"Names in {path} are not known, and so not taken out: {e.Message}");
+            Console.Error.WriteLine($"Cannot read {path}, so names in that file will not be redacted: {e.Message}");
             return [];
         }
     }

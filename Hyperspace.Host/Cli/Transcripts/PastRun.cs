@@ -2,14 +2,14 @@ using System.Text.Json;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>A request of a person to an agent, and the tool calls that answered it, as the transcript has them: nothing is taken out yet.</summary>
-/// <param name="Id">Made of when it was asked and what: a transcript that was copied has the same one.</param>
-/// <param name="At">When it was asked; the earliest time there is when the transcript doesn't say.</param>
-/// <param name="Request">What was asked; empty when the transcript doesn't have it.</param>
-/// <param name="Answer">The last thing that the agent said.</param>
-/// <param name="Calls">What it did, in order; at least one call.</param>
-/// <param name="Ending">How it ended.</param>
-/// <param name="Places">Folders and repositories that it worked in.</param>
+/// <summary>A user's request to an agent and the tool calls that handled it, as read from a transcript and before redaction.</summary>
+/// <param name="Id">The run's id, derived from the request's time and text, so that a copied transcript yields the same id.</param>
+/// <param name="At">The time of the request, or the minimum time value if the transcript has none.</param>
+/// <param name="Request">The request text, or an empty string if the transcript has none.</param>
+/// <param name="Answer">The agent's last message, or null if there is none.</param>
+/// <param name="Calls">The tool calls in order. There is always at least one.</param>
+/// <param name="Ending">The run's outcome.</param>
+/// <param name="Places">The folders and repositories that the agent worked in.</param>
 internal sealed record PastRun(
     string Id,
     DateTimeOffset At,
@@ -20,31 +20,31 @@ internal sealed record PastRun(
     IReadOnlyCollection<string> Places
 );
 
-/// <summary>A tool call of a transcript.</summary>
+/// <summary>A tool call read from a transcript.</summary>
 /// <param name="Name">The tool's name.</param>
-/// <param name="Input">Its parameters, or a text.</param>
-/// <param name="Output">What came out, or the error; null when the transcript has none.</param>
-/// <param name="Ok">Whether it did what was asked.</param>
-/// <param name="Duration">From the call to its result.</param>
+/// <param name="Input">The call's parameters, or a plain string.</param>
+/// <param name="Output">The call's output or error, or null if the transcript has neither.</param>
+/// <param name="Ok">Whether the call succeeded.</param>
+/// <param name="Duration">The time between the call and its result.</param>
 internal sealed record PastCall(string Name, JsonElement Input, string? Output, bool Ok, TimeSpan Duration);
 
-/// <summary>How a run ended, as far as the transcript shows it.</summary>
+/// <summary>The outcome of a run, as inferred from its transcript.</summary>
 internal enum PastEnding
 {
-    /// <summary>The agent answered, and nobody objected.</summary>
+    /// <summary>The agent replied, and the user did not object.</summary>
     Answered,
 
-    /// <summary>The next request of the person began with an objection.</summary>
+    /// <summary>The user's next request began with a correction.</summary>
     Corrected,
 
-    /// <summary>The person stopped it.</summary>
+    /// <summary>The user interrupted the run.</summary>
     Interrupted,
 
-    /// <summary>It broke off with an error.</summary>
+    /// <summary>The run was aborted by an error.</summary>
     Failed,
 }
 
-/// <summary>What a transcript gave.</summary>
-/// <param name="Runs">Its runs, in order.</param>
-/// <param name="SkippedLines">Lines that could not be read, or were too long.</param>
+/// <summary>The result of parsing a transcript.</summary>
+/// <param name="Runs">The transcript's runs, in order.</param>
+/// <param name="SkippedLines">The number of lines that were unreadable or too long.</param>
 internal sealed record Transcript(IReadOnlyList<PastRun> Runs, int SkippedLines);

@@ -6,7 +6,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>A run of a transcript as <c>selfImproving.recordTrajectory</c> takes it: without places and names, its texts cut. Pure.</summary>
+/// <summary>Converts a transcript run to the parameters of <c>selfImproving.recordTrajectory</c>, redacting paths and names and truncating long text.</summary>
 internal static partial class RecordedForm
 {
     private const int MaxText = 200;
@@ -19,7 +19,7 @@ internal static partial class RecordedForm
     private const int MaxDepth = 4;
     private const double Nothing = 0;
 
-    // Between what learning takes for a failure and for a success: the answer was wrong, which says little about the tools.
+    // Between the failure and success thresholds of learning, because a wrong reply says little about the tools.
     private const double WasCorrected = 0.4;
     private const double EndedInAFailure = 0.5;
     private const double NothingAgainstIt = 0.9;
@@ -27,7 +27,7 @@ internal static partial class RecordedForm
 
     private static readonly HashSet<string> Shells = new(["bash", "shell", "local_shell", "shell_command", "exec_command"], StringComparer.OrdinalIgnoreCase);
 
-    // By what agents call their tools; the first kind that a run used names its task type.
+    // Task types by agent tool name. The first kind that a run used determines its task type.
     private static readonly (string TaskType, HashSet<string> Tools)[] Kinds =
     [
         ("code-change", new(["edit", "multiedit", "write", "notebookedit", "apply_patch", "edit_file", "write_file"], StringComparer.OrdinalIgnoreCase)),
@@ -36,10 +36,10 @@ internal static partial class RecordedForm
         ("code-question", new(["read", "grep", "glob", "ls", "read_file", "list_dir", "grep_files"], StringComparer.OrdinalIgnoreCase)),
     ];
 
-    /// <summary>The run as parameters of the method.</summary>
+    /// <summary>Converts a run to the parameters of <c>selfImproving.recordTrajectory</c>.</summary>
     /// <param name="run">The run.</param>
-    /// <param name="taskType">Its task type; by the tools that it used unless given.</param>
-    /// <param name="details">What to take out of it.</param>
+    /// <param name="taskType">The task type, or null to infer it from the tools that the run used.</param>
+    /// <param name="details">The personal details to redact.</param>
     public static JsonObject Of(PastRun run, string? taskType, PersonalDetails details)
     {
         return new JsonObject
@@ -52,10 +52,10 @@ internal static partial class RecordedForm
         };
     }
 
-    /// <summary>Whether a tool runs commands.</summary>
+    /// <summary>Returns whether a tool runs shell commands.</summary>
     public static bool IsShell(string tool) => Shells.Contains(tool);
 
-    /// <summary>What the transcript shows of how well it went, 0 to 1: never more than that nothing speaks against it.</summary>
+    /// <summary>Estimates a run's reward from 0 to 1. A transcript can show only the absence of failure, so the reward is at most 0.9.</summary>
     public static double RewardOf(PastRun run) =>
         run.Ending switch
         {
@@ -65,7 +65,7 @@ internal static partial class RecordedForm
             _ => Math.Round(NothingAgainstIt - (FailuresOnTheWay * run.Calls.Count(call => !call.Ok) / run.Calls.Count), 2),
         };
 
-    /// <summary>By the tools: of a kind that is known, or the one that was called most.</summary>
+    /// <summary>Infers the task type from a known kind of tool, or else from the name of the most frequently called tool.</summary>
     private static string TaskTypeOf(PastRun run, PersonalDetails details)
     {
         var known = Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
@@ -124,8 +124,8 @@ internal static partial class RecordedForm
     }
 
     /// <summary>
-    /// Names are taken out before the text is cut: half a name tells as much. Of a long text only the beginning is looked at, and what is near its
-    /// end, where half a name may be left, isn't used.
+    /// Redacts text and then truncates it, because half a name is still identifying. For long text, only the beginning is scanned, and the end of the scanned
+    /// part is discarded because it may contain a partial name.
     /// </summary>
     private static string Text(string text, PersonalDetails details, int length)
     {

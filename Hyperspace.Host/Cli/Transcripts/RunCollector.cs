@@ -7,8 +7,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Makes runs of what happened in a conversation, in its order. Left out are requests that were answered without tools, and one whose end the
-/// transcript doesn't have yet.
+/// Builds runs from a conversation's events, which must be added in order. Skips requests that were handled without tools, and a final request that has not
+/// ended yet.
 /// </summary>
 internal sealed partial class RunCollector
 {
@@ -18,7 +18,7 @@ internal sealed partial class RunCollector
     private readonly HashSet<string> _places = new(StringComparer.Ordinal);
     private Current? _current;
 
-    /// <summary>A folder or a repository that is worked in from now on.</summary>
+    /// <summary>Records a folder or repository that the agent works in from this point on.</summary>
     public void Place(string? place)
     {
         if (!string.IsNullOrWhiteSpace(place))
@@ -27,7 +27,7 @@ internal sealed partial class RunCollector
         }
     }
 
-    /// <summary>The person asks for something.</summary>
+    /// <summary>Records a user request, which ends the current run and starts a new run.</summary>
     public void Request(string text, DateTimeOffset? at)
     {
         if (_current is { Ending: null } before)
@@ -39,7 +39,7 @@ internal sealed partial class RunCollector
         _current = new Current(text, at ?? DateTimeOffset.MinValue);
     }
 
-    /// <summary>The agent calls a tool.</summary>
+    /// <summary>Records a tool call by the agent.</summary>
     public void Call(string id, string name, JsonElement input, DateTimeOffset? at)
     {
         if (_current is { } run && name.Length > 0)
@@ -49,7 +49,7 @@ internal sealed partial class RunCollector
         }
     }
 
-    /// <summary>A tool call is done.</summary>
+    /// <summary>Records the result of a tool call.</summary>
     public void Result(string id, string output, bool ok, DateTimeOffset? at)
     {
         if (_current?.Calls.FindLast(call => call.Id == id && call.Output is null) is { } call)
@@ -59,7 +59,7 @@ internal sealed partial class RunCollector
         }
     }
 
-    /// <summary>The agent says something.</summary>
+    /// <summary>Records a text reply from the agent.</summary>
     public void Answer(string text)
     {
         if (_current is { } run && text.Length > 0)
@@ -68,7 +68,7 @@ internal sealed partial class RunCollector
         }
     }
 
-    /// <summary>The run is over before it was answered.</summary>
+    /// <summary>Sets the outcome of the current run, for example when it is interrupted before the agent replies.</summary>
     public void End(PastEnding ending)
     {
         if (_current is { } run)
@@ -77,7 +77,7 @@ internal sealed partial class RunCollector
         }
     }
 
-    /// <summary>The runs, when nothing more comes.</summary>
+    /// <summary>Closes the last run and returns all runs. Call this method at the end of the transcript.</summary>
     public IReadOnlyList<PastRun> Finish()
     {
         if (_current is { Ending: null, IsAnswered: true } last)

@@ -3,14 +3,14 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Sentences for the playbook that a run shows by itself: a call failed, another tool was called, and the very same call worked. Commands are left
-/// out: that a test passes after an edit teaches nothing. Pure.
+/// Extracts playbook lessons from one pattern in a run: a call fails, another tool is called, and the identical call then succeeds. Shell commands are
+/// excluded, because a test that passes after an edit teaches nothing.
 /// </summary>
 internal static class RunLessons
 {
     private const int MaxErrorLength = 120;
 
-    /// <summary>The lessons in the steps of a run that is redacted already.</summary>
+    /// <summary>Returns the lessons found in the steps of a run that has already been redacted.</summary>
     public static IReadOnlyList<string> Of(IReadOnlyList<JsonNode> steps)
     {
         var lessons = new List<string>();

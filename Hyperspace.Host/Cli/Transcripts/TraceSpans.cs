@@ -5,14 +5,14 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Spans of OpenTelemetry's conventions for generative AI, as OTLP writes them in JSON. A trace is a run: <c>execute_tool</c> spans are its calls,
-/// <c>gen_ai.input.messages</c> and <c>gen_ai.output.messages</c> its request and answer, where the program records them.
+/// Builds runs from OTLP JSON spans that follow OpenTelemetry's generative AI conventions. Each trace is a run, and its <c>execute_tool</c> spans are the tool
+/// calls. <c>gen_ai.input.messages</c> and <c>gen_ai.output.messages</c> provide the request and reply, if they were recorded.
 /// </summary>
 internal sealed class TraceSpans
 {
     private readonly Dictionary<string, List<Span>> _traces = new(StringComparer.Ordinal);
 
-    /// <summary>Takes the spans of an export request.</summary>
+    /// <summary>Adds the spans of an OTLP export request.</summary>
     public void Read(JsonElement? resourceSpans)
     {
         foreach (
@@ -26,7 +26,7 @@ internal sealed class TraceSpans
         }
     }
 
-    /// <summary>The runs of all traces.</summary>
+    /// <summary>Returns the runs of all traces read so far.</summary>
     public IEnumerable<PastRun> Runs() => _traces.Values.SelectMany(RunOf);
 
     private static IReadOnlyList<PastRun> RunOf(List<Span> spans)
@@ -52,7 +52,7 @@ internal sealed class TraceSpans
         return runs.Finish();
     }
 
-    /// <summary>The last message of a role: its parts of type text.</summary>
+    /// <summary>Returns the text parts of the last message with the given role.</summary>
     private static string MessageOf(Span span, string attribute, string role) =>
         ((JsonElement?)Structured(span.Attribute(attribute)))
             .Items()
@@ -66,7 +66,7 @@ internal sealed class TraceSpans
             .LastOrDefault(text => text.Length > 0)
         ?? "";
 
-    /// <summary>Programs that cannot record structures on spans record them as JSON.</summary>
+    /// <summary>Parses a string attribute as JSON. Programs that cannot record structured attributes use JSON strings instead.</summary>
     private static JsonElement Structured(JsonElement value) => value.ValueKind == JsonValueKind.String ? TranscriptReader.Parsed(value.GetString()) : value;
 
     private static string TextOf(JsonElement value) =>

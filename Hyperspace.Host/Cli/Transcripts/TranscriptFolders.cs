@@ -2,31 +2,33 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>Finds the transcripts on a disk.</summary>
+/// <summary>Finds and reads transcript files on disk.</summary>
 internal static class TranscriptFolders
 {
-    /// <summary>Of a longer file only its end is read.</summary>
+    /// <summary>The maximum number of bytes read from a transcript. Only the end of a larger file is read.</summary>
     private const int MaxFileBytes = 64 * 1024 * 1024;
 
     private static readonly EnumerationOptions Below = new() { RecurseSubdirectories = true, IgnoreInaccessible = true };
 
-    /// <summary>The files that were written last first: those of a path, or those that Claude Code and Codex keep in a home.</summary>
-    /// <exception cref="CommandException">There is nothing at the path.</exception>
+    /// <summary>
+    /// Returns transcript files, most recently modified first. Searches the given path, or else the Claude Code and Codex folders in the home directory.
+    /// </summary>
+    /// <exception cref="CommandException">The path does not exist.</exception>
     public static IEnumerable<FileInfo> Find(string? from, string home)
     {
         var files =
             from is null
                 ? Files(Path.Combine(home, ".claude", "projects"), "*.jsonl")
-                    // Those of sub-agents are deeper.
+                    // Skip subagent transcripts, which are in deeper folders.
                     .Where(file => file.Directory!.Parent!.FullName == Path.Combine(home, ".claude", "projects"))
                     .Concat(Files(Path.Combine(home, ".codex", "sessions"), "rollout-*.jsonl"))
             : File.Exists(from) ? [new FileInfo(from)]
             : Directory.Exists(from) ? Files(from, "*.json").Concat(Files(from, "*.jsonl"))
-            : throw CommandException.Usage($"--from: there is no file or folder {from}.");
+            : throw CommandException.Usage($"--from: file or folder not found: {from}");
         return files.OrderByDescending(file => file.LastWriteTimeUtc);
     }
 
-    /// <summary>What a file has, or the end of it; a file may still be written to.</summary>
+    /// <summary>Reads a file, or only its end if it is too large. Another process can still be writing to the file.</summary>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(FileInfo file, CancellationToken cancellationToken)
     {
         await using var stream = new FileStream(file.FullName, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);

@@ -4,15 +4,18 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>Reads a transcript of any known kind, told by what its lines have; pure. What cannot be read is skipped and counted.</summary>
+/// <summary>
+/// Parses a transcript in any supported format, which is detected from the content of each line. Unreadable lines are skipped and counted. This type does no
+/// I/O.
+/// </summary>
 internal static class TranscriptReader
 {
-    /// <summary>Longer lines have pictures or whole files, and are skipped.</summary>
+    /// <summary>The maximum line length, in bytes. Longer lines contain images or whole files and are skipped.</summary>
     public const int MaxLineBytes = 1024 * 1024;
 
     private const byte NewLine = (byte)'\n';
 
-    /// <summary>The runs of a file.</summary>
+    /// <summary>Parses a transcript file's content into runs.</summary>
     public static Transcript Read(ReadOnlyMemory<byte> file)
     {
         var (runs, traces, skipped) = (new RunCollector(), new TraceSpans(), 0);
@@ -27,7 +30,7 @@ internal static class TranscriptReader
                 continue;
             }
 
-            // An export of traces is one long line.
+            // A trace export is one long line, so the length limit does not apply to it.
             if ((line.Length > MaxLineBytes && line.Span[..64].IndexOf("resourceSpans"u8) < 0) || Parse(line) is not { } json)
             {
                 skipped++;
@@ -44,13 +47,13 @@ internal static class TranscriptReader
 
         Transcript transcript = new([.. runs.Finish(), .. traces.Runs()], skipped);
 
-        // An export of traces may also be one document over many lines.
+        // A trace export can also be a single document that spans many lines.
         return transcript is { Runs.Count: 0, SkippedLines: > 0 } && Parse(file) is { } whole && ReadTraces(whole, traces)
             ? new Transcript([.. traces.Runs()], 0)
             : transcript;
     }
 
-    /// <summary>The JSON in a text, or the text itself when it is none.</summary>
+    /// <summary>Parses a string that contains a JSON object or array. Returns any other text as a JSON string.</summary>
     public static JsonElement Parsed(string? text) =>
         text is { Length: > 0 and <= MaxLineBytes } && text.TrimStart() is ['{' or '[', ..] && Parse(System.Text.Encoding.UTF8.GetBytes(text)) is { } json
             ? json
@@ -76,7 +79,7 @@ internal static class TranscriptReader
         }
         catch (JsonException)
         {
-            return null; // The caller counts it.
+            return null; // The caller counts the line as skipped.
         }
     }
 }

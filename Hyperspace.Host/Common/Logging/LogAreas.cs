@@ -1,15 +1,15 @@
 namespace Hyperspace.Host.Common.Logging;
 
-/// <summary>The part of a peer that a line of its log is about, as a short word (docs/telemetry.md).</summary>
+/// <summary>Maps logger categories to log areas, the short names of the peer's components (docs/telemetry.md).</summary>
 internal static class LogAreas
 {
-    /// <summary>What belongs to no other area: start and stop, journals, actors.</summary>
+    /// <summary>The default area, which covers startup, shutdown, journals and actors.</summary>
     public const string Peer = "peer";
 
-    /// <summary>All there are.</summary>
+    /// <summary>The names of all log areas.</summary>
     public static readonly IReadOnlyList<string> All = ["network", "tools", "payments", "learning", "memory", "tasks", "api", Peer];
 
-    // The first that fits counts.
+    // The first matching prefix wins.
     private static readonly (string Category, string Area)[] Table =
     [
         ("Hyperspace.Libp2p", "network"),
@@ -36,7 +36,7 @@ internal static class LogAreas
         ("ModelContextProtocol", "api"),
     ];
 
-    /// <summary>The area of a logger's category, which is a type's name or a namespace.</summary>
+    /// <summary>Returns the log area for a logger category, which is a type name or a namespace.</summary>
     public static string Of(string category)
     {
         foreach (var (prefix, area) in Table)

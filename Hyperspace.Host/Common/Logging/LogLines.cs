@@ -11,12 +11,12 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Common.Logging;
 
 /// <summary>
-/// Writes an event as one line: its time in UTC, its level, its area and a sentence. Only a defect, which is an error with an exception, brings its stack
-/// along, in text on further lines that are indented. Others have a say in what is logged: they can't begin a line.
+/// Formats each log event as one line with its UTC time, level, area and message. Only errors with an exception include a stack trace, which text mode writes
+/// on indented lines. Messages can contain untrusted text, so line breaks are replaced to prevent log injection.
 /// </summary>
 internal sealed class LogLines(bool isJson, TimeProvider time) : ConsoleFormatter(FormatterName)
 {
-    /// <summary>The name by which the console finds it.</summary>
+    /// <summary>The name under which the formatter is registered with the console logger.</summary>
     public const string FormatterName = "hyperspace";
 
     private const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
@@ -68,13 +68,13 @@ internal sealed class LogLines(bool isJson, TimeProvider time) : ConsoleFormatte
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
 
-    /// <summary>What the sentence was made of, by the names that it has in the code.</summary>
+    /// <summary>Writes a message's structured values as JSON properties, named after their template placeholders.</summary>
     private static void WriteValues(Utf8JsonWriter json, IEnumerable<KeyValuePair<string, object?>> values)
     {
         var written = new HashSet<string>(Own, StringComparer.Ordinal);
         foreach (var (name, value) in values)
         {
-            // Akka numbers its values, and adds some of its own, which name its classes.
+            // Skip Akka's numbered values and the extra values that it adds, such as its class names.
             if (!char.IsAsciiLetterUpper(name[0]) || name is "More" or "LogSource" or "ActorPath" or "Timestamp" or "Thread" or "SourceContext")
             {
                 continue;
@@ -111,7 +111,7 @@ internal sealed class LogLines(bool isJson, TimeProvider time) : ConsoleFormatte
             _ => "error",
         };
 
-    /// <summary>Line breaks and other control characters become spaces.</summary>
+    /// <summary>Replaces line breaks and other control characters with spaces.</summary>
     private static string OnOneLine(string text) => text.Any(IsBreak) ? string.Create(text.Length, text, static (line, from) =>
             {
                 for (var i = 0; i < line.Length; i++)

@@ -4,9 +4,9 @@ using Microsoft.Extensions.Logging.Console;
 
 namespace Hyperspace.Host.Common.Logging;
 
-/// <summary>What a peer writes to its log, which is stderr, and in what form.</summary>
-/// <param name="Level">Lines below it are left out.</param>
-/// <param name="IsJson">An object a line, for programs; else text for people.</param>
+/// <summary>The level and format of a peer's log, which is written to stderr.</summary>
+/// <param name="Level">The minimum level to log.</param>
+/// <param name="IsJson">Whether to write one JSON object per line instead of plain text.</param>
 internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
 {
     /// <summary>The environment variable for the level, without the <c>HYPERSPACE_</c> prefix.</summary>
@@ -14,25 +14,27 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
 
     private const string Variable = "HYPERSPACE_" + LevelVariable;
 
-    /// <summary>For a peer that something else than <c>start</c> runs: problems, unless the environment asks for more.</summary>
+    /// <summary>
+    /// Returns the settings for a peer that is not run by the <c>start</c> command. The level is Warning unless the environment sets another level.
+    /// </summary>
     public static LogSettings FromEnvironment() =>
         new(Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } level ? LevelOf((level, Variable)) : LogLevel.Warning);
 
-    /// <summary>Reads a level's name.</summary>
-    /// <exception cref="CommandException">There is no such level.</exception>
+    /// <summary>Parses the name of a log level.</summary>
+    /// <exception cref="CommandException">The name is not a log level.</exception>
     public static LogLevel LevelOf((string Text, string Source) given) =>
         Enum.TryParse<LogLevel>(given.Text, ignoreCase: true, out var level) && Enum.IsDefined(level)
             ? level
-            : throw CommandException.Usage($"{given.Source}: '{given.Text}' is none of {string.Join(", ", Enum.GetNames<LogLevel>())}.");
+            : throw CommandException.Usage($"{given.Source}: invalid log level '{given.Text}'. Use one of: {string.Join(", ", Enum.GetNames<LogLevel>())}.");
 
-    /// <summary>Makes it the only log of a host.</summary>
+    /// <summary>Replaces a host's logging providers with a console logger that uses these settings.</summary>
     public void AddTo(ILoggingBuilder logging)
     {
         logging.ClearProviders();
         logging.SetMinimumLevel(Level);
 
-        // It tells each request's address, and that of a WebSocket has the API's token; what is exported as telemetry passes here, too.
-        // While it may log anything at all, it makes an activity and a scope for each request.
+        // This category logs request URLs, and a WebSocket URL contains the API token. Telemetry export uses these filters too. At any enabled level, it also
+        // creates an activity and a scope for each request.
         logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         if (Level == LogLevel.None)
         {
@@ -44,25 +46,25 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
             console.FormatterName = LogLines.FormatterName;
             console.LogToStandardErrorThreshold = LogLevel.Trace;
 
-            // Whoever started the peer may not read what it says: the peer does not wait for that.
+            // The parent process may not read stderr, and the peer must not block on it.
             console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite;
         });
         logging.Services.AddSingleton<ConsoleFormatter>(new LogLines(IsJson, TimeProvider.System));
         if (Level > LogLevel.Trace)
         {
-            // Libraries tell each request and each change of state; what goes wrong is told, too.
+            // Libraries log every request and state change. Keep only their warnings and errors.
             logging.AddFilter("Microsoft", LogLevel.Warning);
             logging.AddFilter("System", LogLevel.Warning);
             logging.AddFilter("Akka", LogLevel.Warning);
 
-            // On a busy machine its parts wait for each other for a second, and say so; whether they work is asked by /healthz.
+            // On a busy machine, sharding components wait a second for each other and log warnings. /healthz reports whether they work.
             logging.AddFilter("Akka.Cluster.Sharding", LogLevel.Error);
         }
 
-        // It logs a failed start with its stack; the command line tells it in a sentence.
+        // The host logs a failed start with a stack trace. The CLI already reports it in one sentence.
         logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
 
-        // It logs every call that a client gives up, and every name that there is not, as errors with their stacks; defects are logged by the tools.
+        // The MCP SDK logs every canceled call and unknown name as an error with a stack trace. The tools log unexpected exceptions themselves.
         logging.AddFilter("ModelContextProtocol", LogLevel.Critical);
     }
 }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Common.Telemetry;
 
-/// <summary>Tells the log, once a minute at most, that a collector takes nothing. The exporter tells that only to its event source.</summary>
+/// <summary>Logs failed telemetry exports, at most once per minute. The OTLP exporter reports failures only to its event source.</summary>
 internal sealed partial class ExportFailures(ILogger<ExportFailures> logger, TimeProvider time) : EventListener
 {
     private const string Exporter = "OpenTelemetry-Exporter-OpenTelemetryProtocol";
@@ -23,7 +23,7 @@ internal sealed partial class ExportFailures(ILogger<ExportFailures> logger, Tim
     {
         if (eventData.Payload is [string first, .., string last] && Uri.TryCreate(first, UriKind.Absolute, out var endpoint) && _pace.TryTake(out var more))
         {
-            // Neither the rest of the address nor the collector's own words: both may have a key in them.
+            // Log neither the full URL nor the collector's response, because both can contain an API key.
             var reason = Reason().Match(last) is { Success: true } found ? found.Groups["reason"].Value.TrimEnd('.') : eventData.EventName;
             LogFailed(endpoint.Authority, reason, more);
         }
@@ -35,7 +35,7 @@ internal sealed partial class ExportFailures(ILogger<ExportFailures> logger, Tim
     [LoggerMessage(
         EventId = 4007,
         Level = LogLevel.Warning,
-        Message = "The collector at {Collector} took no telemetry: {Reason}. Check OTEL_EXPORTER_OTLP_ENDPOINT, …_PROTOCOL and …_HEADERS{More}"
+        Message = "Telemetry export to {Collector} failed: {Reason}. Check OTEL_EXPORTER_OTLP_ENDPOINT, …_PROTOCOL and …_HEADERS{More}"
     )]
     private partial void LogFailed(string collector, string? reason, string more);
 }

@@ -7,19 +7,18 @@ using OpenTelemetry.Metrics;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// GET <c>/metrics</c>, as Prometheus reads it. What measures is made when it is asked for first, and counts from then on: a peer that nobody watches
-/// does without.
+/// Serves GET <c>/metrics</c> in the Prometheus format. Collection starts with the first request, so a peer that is never scraped has no overhead.
 /// </summary>
 internal sealed class MetricsEndpoint(IServiceProvider services) : IDisposable
 {
-    /// <summary>Where it is.</summary>
+    /// <summary>The path of the metrics endpoint.</summary>
     public const string Path = "/metrics";
 
     private readonly Lock _gate = new();
     private MeterProvider? _meters;
     private RequestDelegate? _answer;
 
-    /// <summary>Answers a request.</summary>
+    /// <summary>Handles a scrape request.</summary>
     public Task ServeAsync(HttpContext context)
     {
         lock (_gate)

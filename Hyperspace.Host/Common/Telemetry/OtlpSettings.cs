@@ -3,22 +3,22 @@ using System.Globalization;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// Where and how one signal leaves, as the variables of opentelemetry.io/docs/specs/otel/protocol/exporter say. The SDK's exporters of single signals
-/// don't read a signal's own variables, and throw over values that other SDKs take.
+/// The OTLP export settings for one signal, read from the variables in opentelemetry.io/docs/specs/otel/protocol/exporter. They are parsed here because the
+/// SDK's per-signal exporters ignore signal-specific variables and throw on values that other SDKs accept.
 /// </summary>
-/// <param name="Endpoint">The whole address.</param>
-/// <param name="IsHttp">By <c>http/protobuf</c>; else by <c>grpc</c>.</param>
-/// <param name="Headers">Sent with each request; secrets, as a rule.</param>
-/// <param name="TimeoutMilliseconds">How long a request may take.</param>
+/// <param name="Endpoint">The full URL of the collector endpoint.</param>
+/// <param name="IsHttp">Whether to export with <c>http/protobuf</c> instead of <c>grpc</c>.</param>
+/// <param name="Headers">The headers sent with each export request. They usually contain secrets.</param>
+/// <param name="TimeoutMilliseconds">The timeout of an export request, in milliseconds.</param>
 internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(string Name, string Value)> Headers, int TimeoutMilliseconds)
 {
     private const string Prefix = "OTEL_EXPORTER_OTLP_";
     private const int DefaultTimeoutMilliseconds = 10_000;
 
-    /// <summary>Reads the environment; null when its endpoint is no address.</summary>
-    /// <param name="signal">TRACES, METRICS or LOGS.</param>
-    /// <param name="variable">The value of a variable; null or empty when it is not set.</param>
-    /// <param name="warn">Told in a sentence what can't be meant, without addresses and headers.</param>
+    /// <summary>Reads a signal's settings from the environment. Returns null if the endpoint is not a valid URL.</summary>
+    /// <param name="signal">The signal name: TRACES, METRICS or LOGS.</param>
+    /// <param name="variable">Returns an environment variable's value, or null or an empty string if it is not set.</param>
+    /// <param name="warn">Receives a warning for each invalid value. Warnings never include URLs or headers.</param>
     public static OtlpSettings? Read(string signal, Func<string, string?> variable, Action<string> warn)
     {
         var isHttp = IsByHttp(Given("PROTOCOL"), warn);
@@ -26,7 +26,7 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
         var address = text.Length > 0 ? text : $"http://localhost:{(isHttp ? 4318 : 4317)}";
         if (!Uri.TryCreate(address, UriKind.Absolute, out var endpoint) || endpoint.Scheme is not ("http" or "https"))
         {
-            warn($"{name} is no address, so nothing is sent there; give one as http://HOST:PORT");
+            warn($"{name} is not a valid URL, so nothing is exported to it. Use the form http://HOST:PORT");
             return null;
         }
 
@@ -49,7 +49,7 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
         var taken = isHttp ? "http/protobuf" : "grpc";
         if (given.Text.Length > 0 && !given.Text.Equals(taken, StringComparison.OrdinalIgnoreCase))
         {
-            warn($"{given.Name}={given.Text} is neither grpc nor http/protobuf; {taken} is used");
+            warn($"Invalid {given.Name}={given.Text}: expected grpc or http/protobuf. Using {taken}");
         }
 
         return isHttp;
@@ -70,7 +70,7 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
             }
             else
             {
-                warn($"Entry {index + 1} of {given.Name} is left out; write NAME=VALUE in ASCII, and a comma in a value as %2C");
+                warn($"Ignoring invalid entry {index + 1} of {given.Name}. Write NAME=VALUE in ASCII, and encode commas in values as %2C");
             }
         }
     }
@@ -79,13 +79,13 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
     {
         if (int.TryParse(given.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds))
         {
-            // The specification's word for no limit.
+            // In the specification, 0 means no limit.
             return milliseconds == 0 ? int.MaxValue : milliseconds;
         }
 
         if (given.Text.Length > 0)
         {
-            warn($"{given.Name}={given.Text} is no number of milliseconds; {DefaultTimeoutMilliseconds} is used");
+            warn($"Invalid {given.Name}={given.Text}: expected a number of milliseconds. Using {DefaultTimeoutMilliseconds}");
         }
 
         return DefaultTimeoutMilliseconds;

@@ -5,8 +5,8 @@ using OpenTelemetry.Trace;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// Records the traces that begin here, as long as there is room for them. A request to another server begins none: it belongs to a call that is not
-/// recorded, or to work that nobody waits for.
+/// Samples traces that start in this process, up to a rate limit. An outgoing request never starts a trace, because it belongs to an unsampled call or to
+/// background work.
 /// </summary>
 internal sealed class RateLimitingSampler(TraceRate rate) : Sampler
 {

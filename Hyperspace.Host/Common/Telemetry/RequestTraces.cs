@@ -7,8 +7,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// The spans of HTTP requests, by the semantic conventions for servers. ASP.NET Core's own are made for every request, recorded or not, and cost a call
-/// more than all its metrics (ADR-0047).
+/// Creates spans for HTTP requests, following the semantic conventions for servers. ASP.NET Core's built-in spans are not used because they are created for
+/// every request, sampled or not, and cost more per call than all metrics together (ADR-0047).
 /// </summary>
 internal static class RequestTraces
 {
@@ -18,7 +18,9 @@ internal static class RequestTraces
     private static readonly ActivitySource Activities = new(Name);
     private static readonly TraceRate OfStrangers = new(TimeProvider.System);
 
-    /// <summary>Middleware of the local API, whose callers decide whether their traces are recorded. Probes come again and again, and are no news.</summary>
+    /// <summary>
+    /// Traces requests to the local API, where the caller's sampling decision applies. Health and metrics probes are not traced because they are repetitive.
+    /// </summary>
     public static Task OfAgentsAsync(HttpContext context, RequestDelegate next)
     {
         var parent = ParentOf(context.Request);
@@ -26,7 +28,7 @@ internal static class RequestTraces
         return !isProbe && (parent != default || TraceContext.MayBegin(Activities)) ? ServeTracedAsync(context, next, parent, tags: null) : next(context);
     }
 
-    /// <summary>Middleware of a public port: whatever strangers mark as recorded, so many of their requests are traced, and no more.</summary>
+    /// <summary>Traces requests to a public port at a limited rate, regardless of how many requests untrusted clients mark as sampled.</summary>
     public static Task OfStrangersAsync(HttpContext context, RequestDelegate next)
     {
         var parent = ParentOf(context.Request);
@@ -49,7 +51,7 @@ internal static class RequestTraces
         var method = request.Method is "GET" or "HEAD" or "POST" or "PUT" or "PATCH" or "DELETE" or "OPTIONS" ? request.Method : null;
         using var span = TraceContext.Start(Activities, method ?? "HTTP", ActivityKind.Server, parent, tags);
 
-        // Not the query: that of a WebSocket has the token.
+        // Omit the query string, because a WebSocket URL contains the token.
         span?.SetTag("http.request.method", method ?? "_OTHER").SetTag("url.scheme", request.Scheme).SetTag("url.path", request.Path.Value);
         var status = StatusCodes.Status500InternalServerError;
         try

@@ -12,17 +12,17 @@ using OpenTelemetry.Trace;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// Sends metrics, traces and the log to a collector by OTLP, with OpenTelemetry's SDK, which reads its own environment variables. Only called when that
-/// is wanted: a peer that exports nothing loads none of it.
+/// Exports metrics, traces and logs to a collector over OTLP. It uses the OpenTelemetry SDK, which reads its own environment variables. This type is used only
+/// when export is enabled, so other peers do not load the SDK.
 /// </summary>
 internal static class TelemetryExport
 {
-    /// <summary>The meter and the activity source of MCP's SDK, which also hands traces on in <c>params._meta</c>.</summary>
+    /// <summary>The name of the MCP SDK's meter and activity source. That SDK also propagates traces in <c>params._meta</c>.</summary>
     private const string Mcp = "Experimental.ModelContextProtocol";
 
     private const string DefaultServiceName = "hyperspace";
 
-    /// <summary>Adds the export to a host.</summary>
+    /// <summary>Registers telemetry export with a host's services.</summary>
     public static void AddTo(IServiceCollection services, TelemetrySettings settings)
     {
         services.AddSingleton<ExportFailures>();
@@ -52,14 +52,14 @@ internal static class TelemetryExport
         }
     }
 
-    /// <summary>Listens to all that a peer measures. Requests to other servers are left out: their names are as many as there are servers.</summary>
+    /// <summary>Adds all of a peer's meters. HTTP client metrics are excluded because they create a series for each remote server.</summary>
     public static MeterProviderBuilder AddPeerMeters(this MeterProviderBuilder metrics) =>
         metrics
             .AddMeter(PeerTelemetry.Name, Libp2pTelemetry.Name, Mcp, "Microsoft.AspNetCore.Hosting", "System.Runtime")
-            // Two measurements of each request, for what the sum of their durations tells, too.
+            // This metric costs two measurements per request, and the sum of request durations gives the same information.
             .AddView("http.server.active_requests", MetricStreamConfiguration.Drop);
 
-    /// <summary>Says who measures: OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES have the last word.</summary>
+    /// <summary>Sets the resource attributes that identify this peer. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES override them.</summary>
     public static void Describe(ResourceBuilder resource) =>
         resource
             .Clear()
@@ -73,7 +73,7 @@ internal static class TelemetryExport
         exporter.Protocol = settings.IsHttp ? OtlpExportProtocol.HttpProtobuf : OtlpExportProtocol.Grpc;
         (exporter.Endpoint, exporter.TimeoutMilliseconds) = (settings.Endpoint, settings.TimeoutMilliseconds);
 
-        // The SDK's text of headers has no way to say a comma (findings/otlp-for-dotnet-sends-no-list-in-a-header.sh).
+        // The SDK's header string cannot express a comma in a value (findings/otlp-for-dotnet-sends-no-list-in-a-header.sh).
         var makeClient = exporter.HttpClientFactory;
         exporter.Headers = null;
         exporter.HttpClientFactory = () =>

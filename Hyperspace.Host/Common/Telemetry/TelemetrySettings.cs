@@ -1,26 +1,28 @@
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// Which signals leave this peer by OTLP, as the environment variables of OpenTelemetry say. Nothing leaves, and nothing of OpenTelemetry is loaded, unless
-/// an endpoint or an exporter is named there.
+/// The signals that this peer exports over OTLP, read from the OpenTelemetry environment variables. Unless an endpoint or exporter is set, nothing is exported
+/// and OpenTelemetry is not loaded.
 /// </summary>
-/// <param name="Traces">Where spans go; null: nowhere.</param>
-/// <param name="Metrics">The same for measurements.</param>
-/// <param name="Logs">The same for what the log says.</param>
+/// <param name="Traces">The export settings for traces, or null if traces are not exported.</param>
+/// <param name="Metrics">The export settings for metrics, or null if metrics are not exported.</param>
+/// <param name="Logs">The export settings for logs, or null if logs are not exported.</param>
 internal sealed record TelemetrySettings(OtlpSettings? Traces, OtlpSettings? Metrics, OtlpSettings? Logs)
 {
     private const string Otlp = "otlp";
     private const string None = "none";
 
-    /// <summary>Whether any signal leaves.</summary>
+    /// <summary>Whether any signal is exported.</summary>
     public bool Any => (Traces ?? Metrics ?? Logs) is not null;
 
-    /// <summary>Whether the environment says which traces are recorded.</summary>
+    /// <summary>Whether OTEL_TRACES_SAMPLER is set.</summary>
     public bool NamesSampler { get; private init; }
 
-    /// <summary>Reads the environment.</summary>
-    /// <param name="variable">The value of a variable; null or empty when it is not set.</param>
-    /// <param name="warn">Told in a sentence what is passed over; such variables are often set for all programs of a machine.</param>
+    /// <summary>Reads the telemetry settings from the environment.</summary>
+    /// <param name="variable">Returns an environment variable's value, or null or an empty string if it is not set.</param>
+    /// <param name="warn">
+    /// Receives a warning for each ignored value. Such values are not errors, because the variables are often set for every program on a machine.
+    /// </param>
     public static TelemetrySettings Read(Func<string, string?> variable, Action<string> warn)
     {
         if (string.Equals(variable("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase))
@@ -41,7 +43,7 @@ internal sealed record TelemetrySettings(OtlpSettings? Traces, OtlpSettings? Met
             var exporters = variable(name)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
             foreach (var other in exporters.Where(exporter => exporter is not (Otlp or None)))
             {
-                warn($"{name}={other} names an exporter that this program has not; it has otlp");
+                warn($"Ignoring {name}={other}: the only supported exporter is otlp");
             }
 
             return exporters.Length == 0 ? all || Has($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT") : exporters.Contains(Otlp);

@@ -5,8 +5,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Common.Telemetry;
 
 /// <summary>
-/// Takes traces from callers, and hands them to tools, by <c>traceparent</c> alone: baggage and trace states may hold what only their author and its own
-/// servers should see, and are neither read nor sent.
+/// Propagates trace context from callers to tools through <c>traceparent</c> only. Baggage and trace state can contain private data of the sender, so they are
+/// neither read nor sent.
 /// </summary>
 internal sealed class TraceparentOnly : DistributedContextPropagator
 {

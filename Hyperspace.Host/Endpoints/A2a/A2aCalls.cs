@@ -7,17 +7,17 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>The methods of A2A 1.0, as both bindings call them.</summary>
+/// <summary>Implements the A2A 1.0 methods for both the JSON-RPC and the HTTP+JSON binding.</summary>
 /// <param name="tasks">The peer's tasks.</param>
-/// <param name="watch">Follows them.</param>
-/// <param name="webhooks">Who is told of them.</param>
+/// <param name="watch">The watcher that reports task changes.</param>
+/// <param name="webhooks">The webhooks registered for tasks.</param>
 internal sealed class A2aCalls(AgentTasks tasks, TaskWatch watch, Webhooks webhooks)
 {
-    /// <summary>Whether a method is answered with a stream.</summary>
+    /// <summary>Returns whether an A2A method responds with a stream.</summary>
     public static bool Streams(string method) => method is "SendStreamingMessage" or "SubscribeToTask";
 
-    /// <summary>Serves a call that has one answer.</summary>
-    /// <exception cref="A2aException">It is refused.</exception>
+    /// <summary>Handles an A2A call that has a single response.</summary>
+    /// <exception cref="A2aException">The call is rejected.</exception>
     public async Task<JsonObject> CallAsync(string method, JsonElement parameters, ToolId? agent, CancellationToken cancellationToken)
     {
         switch (method)
@@ -38,21 +38,21 @@ internal sealed class A2aCalls(AgentTasks tasks, TaskWatch watch, Webhooks webho
             case "GetTaskPushNotificationConfig":
                 var (taskId, id) = (IdOf(parameters, "taskId"), IdOf(parameters));
                 return webhooks.Of(taskId).FirstOrDefault(h => h.Id == id)?.ToJson()
-                    ?? throw new A2aException(A2aError.TaskNotFound, $"The task '{taskId}' has no webhook '{id}'.");
+                    ?? throw new A2aException(A2aError.TaskNotFound, $"Webhook '{id}' not found for task '{taskId}'.");
             case "ListTaskPushNotificationConfigs":
                 return new JsonObject { ["configs"] = new JsonArray([.. webhooks.Of(IdOf(parameters, "taskId")).Select(h => h.ToJson())]) };
             case "DeleteTaskPushNotificationConfig":
                 webhooks.Remove(IdOf(parameters, "taskId"), IdOf(parameters));
                 return [];
             case "GetExtendedAgentCard":
-                throw new A2aException(A2aError.UnsupportedOperation, "There is no other card than the one that everybody reads.");
+                throw new A2aException(A2aError.UnsupportedOperation, "This peer has no extended agent card. Use the public agent card.");
             default:
-                throw new A2aException(A2aError.NoMethod, $"There is no method '{method}'; this peer speaks A2A 1.0, where SendMessage sends a message.");
+                throw new A2aException(A2aError.NoMethod, $"Unknown method '{method}'. This peer implements A2A 1.0. Use SendMessage to send a message.");
         }
     }
 
-    /// <summary>Serves a call whose answer is a stream: the task, then its news.</summary>
-    /// <exception cref="A2aException">It is refused.</exception>
+    /// <summary>Handles a streaming A2A call. Yields the task first, then its updates.</summary>
+    /// <exception cref="A2aException">The call is rejected.</exception>
     public async IAsyncEnumerable<JsonObject> StreamAsync(
         string method,
         JsonElement parameters,
@@ -77,13 +77,13 @@ internal sealed class A2aCalls(AgentTasks tasks, TaskWatch watch, Webhooks webho
     }
 
     private static string IdOf(JsonElement parameters, string name = "id") =>
-        parameters.Text(name) is { Length: > 0 } id ? id : throw new A2aException(A2aError.InvalidParams, $"'{name}' is missing.");
+        parameters.Text(name) is { Length: > 0 } id ? id : throw new A2aException(A2aError.InvalidParams, $"Missing required parameter '{name}'.");
 
     private async Task<TaskId> OpenAsync(string id, CancellationToken cancellationToken)
     {
         var task = await tasks.GetAsync(id, cancellationToken);
         return task.EndedAt is null
             ? task.Id
-            : throw new A2aException(A2aError.UnsupportedOperation, $"The task '{id}' has ended; there are no more news of it.");
+            : throw new A2aException(A2aError.UnsupportedOperation, $"Task '{id}' has already ended and produces no further updates.");
     }
 }

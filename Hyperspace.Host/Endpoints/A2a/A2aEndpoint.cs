@@ -18,8 +18,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>
-/// The peer as an A2A 1.0 agent, behind the same guard as the rest of the local API: <c>/a2a</c> gives a message to whoever fits best,
-/// <c>/a2a/PEER/NAME</c> to that agent. Both take JSON-RPC, also that of 0.3, and HTTP+JSON. Cards are read without the token.
+/// Exposes the peer as an A2A 1.0 agent, with the same access checks as the rest of the local API. <c>/a2a</c> routes a message to the best-matching agent, and
+/// <c>/a2a/PEER/NAME</c> routes it to the named agent. Both accept JSON-RPC (A2A 1.0 and 0.3) and HTTP+JSON. Agent cards do not require the token.
 /// </summary>
 internal static class A2aEndpoint
 {
@@ -32,13 +32,13 @@ internal static class A2aEndpoint
 
     public static void MapA2aEndpoint(this WebApplication app)
     {
-        // Goes on with what a restart interrupted.
+        // Resume the webhooks that a restart interrupted.
         app.Lifetime.ApplicationStarted.Register(() => app.Services.GetRequiredService<Webhooks>());
         app.MapGet(Card, (HttpContext context, PeerOptions options) => WriteAsync(context, AgentCards.OfPeer(UrlOf(context, null), options.AgentVersion)));
         app.Map(Base + "/{**path}", ServeAsync);
     }
 
-    /// <summary>Whether a request only reads a card.</summary>
+    /// <summary>Returns whether a request is a GET for an agent card.</summary>
     public static bool IsCard(HttpRequest request) =>
         HttpMethods.IsGet(request.Method)
         && (request.Path == Card || (request.Path.StartsWithSegments(Base) && request.Path.Value!.EndsWith(Card, StringComparison.Ordinal)));
@@ -67,7 +67,7 @@ internal static class A2aEndpoint
             if (route.IsJsonRpc)
             {
                 id = parameters.Member("id") is { } given ? JsonSerializer.SerializeToNode(given) : null;
-                method = parameters.Text("method") ?? throw new A2aException(A2aError.InvalidParams, "A call needs a 'method', as SendMessage.");
+                method = parameters.Text("method") ?? throw new A2aException(A2aError.InvalidParams, "Missing 'method' in the JSON-RPC request. Specify a method such as SendMessage.");
                 parameters = parameters.Member("params") ?? default;
                 if (OlderA2a.Has(method))
                 {
@@ -79,7 +79,7 @@ internal static class A2aEndpoint
             {
                 throw new A2aException(
                     A2aError.NoMethod,
-                    $"There is no {context.Request.Method} {context.Request.Path}; POST {Base}/message:send sends a message."
+                    $"Unknown route: {context.Request.Method} {context.Request.Path}. Use POST {Base}/message:send to send a message."
                 );
             }
             else
@@ -101,11 +101,11 @@ internal static class A2aEndpoint
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The client is gone; its task goes on.
+            // The client disconnected. Its task keeps running.
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {
-            var refused = e as A2aException ?? new A2aException(A2aError.Internal, "The peer failed; its log has more.");
+            var refused = e as A2aException ?? new A2aException(A2aError.Internal, "Internal error. See the peer's log for details.");
             if (e is not A2aException)
             {
                 Log.Failed(log, e);
@@ -130,7 +130,9 @@ internal static class A2aEndpoint
             };
     }
 
-    /// <summary>Writes events as they come. What goes wrong before the first one is answered as to any other call; later it is the last event.</summary>
+    /// <summary>
+    /// Writes server-sent events as they arrive. An error before the first event produces a normal error response. A later error ends the stream.
+    /// </summary>
     private static async Task StreamAsync(HttpContext context, IAsyncEnumerable<JsonObject> events, Func<JsonObject, JsonObject> wrap)
     {
         await foreach (var news in events)
@@ -159,7 +161,7 @@ internal static class A2aEndpoint
         }
     }
 
-    // A client that says no version speaks 0.3 by the letter; one that writes 1.0's names means 1.0.
+    // The specification treats a missing version as 0.3, but a client that uses 1.0 method names means 1.0.
     private static void CheckVersion(HttpRequest request, bool isJsonRpc)
     {
         var version = request.Headers["A2A-Version"].ToString() is { Length: > 0 } header ? header : request.Query["A2A-Version"].ToString();
@@ -170,12 +172,12 @@ internal static class A2aEndpoint
             && !(isJsonRpc && version.StartsWith("0.3", StringComparison.Ordinal))
         )
         {
-            throw new A2aException(A2aError.VersionNotSupported, $"This peer speaks A2A 1.0, and 0.3 over JSON-RPC, not {version}.");
+            throw new A2aException(A2aError.VersionNotSupported, $"A2A version {version} is not supported. Use version 1.0, or 0.3 over JSON-RPC.");
         }
     }
 
-    /// <summary>The JSON of a request; undefined when it has no body.</summary>
-    /// <exception cref="A2aException">It is none, or too long.</exception>
+    /// <summary>Parses the request body as JSON. Returns an undefined element if the body is empty.</summary>
+    /// <exception cref="A2aException">The body is not valid JSON, is too large, or timed out.</exception>
     public static async Task<JsonElement> ReadAsync(HttpContext context)
     {
         var (body, refused) = await RequestBody.ReadAsync(context.Request, ApiLimits.RequestBytes, context.RequestAborted);
@@ -183,7 +185,7 @@ internal static class A2aEndpoint
         {
             throw new A2aException(
                 A2aError.InvalidParams,
-                $"A request has at most {ApiLimits.RequestBytes} bytes, and comes without long breaks ({(int)refused})."
+                $"The request body exceeds {ApiLimits.RequestBytes} bytes or timed out (HTTP {(int)refused})."
             );
         }
 
@@ -199,7 +201,7 @@ internal static class A2aEndpoint
         }
         catch (JsonException e)
         {
-            throw new A2aException(A2aError.Unreadable, $"The request is no JSON: {e.Message}");
+            throw new A2aException(A2aError.Unreadable, $"The request body is not valid JSON: {e.Message}");
         }
     }
 
@@ -213,9 +215,9 @@ internal static class A2aEndpoint
     }
 }
 
-/// <summary>What the log tells of calls.</summary>
+/// <summary>Log messages for A2A calls.</summary>
 internal static partial class Log
 {
-    [LoggerMessage(LogLevel.Error, "An A2A call failed in a way that is a defect")]
+    [LoggerMessage(LogLevel.Error, "Unhandled exception in an A2A call")]
     public static partial void Failed(ILogger logger, Exception defect);
 }

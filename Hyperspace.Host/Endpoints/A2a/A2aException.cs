@@ -4,11 +4,11 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>An error as both bindings of A2A write it (specification of A2A 1.0, sections 5.4, 9.5 and 11.6).</summary>
-/// <param name="Code">Of JSON-RPC.</param>
-/// <param name="Status">Of HTTP.</param>
-/// <param name="Name">Of google.rpc.</param>
-/// <param name="Reason">Which error it is.</param>
+/// <summary>An A2A error type, with its codes for the JSON-RPC and HTTP+JSON bindings (A2A 1.0 specification, sections 5.4, 9.5 and 11.6).</summary>
+/// <param name="Code">The JSON-RPC error code.</param>
+/// <param name="Status">The HTTP status code.</param>
+/// <param name="Name">The google.rpc status name.</param>
+/// <param name="Reason">The google.rpc.ErrorInfo reason that identifies the error.</param>
 internal sealed record A2aError(int Code, HttpStatusCode Status, string Name, string Reason)
 {
     public static readonly A2aError TaskNotFound = new(-32001, HttpStatusCode.NotFound, "NOT_FOUND", "TASK_NOT_FOUND");
@@ -28,15 +28,15 @@ internal sealed record A2aError(int Code, HttpStatusCode Status, string Name, st
     public static readonly A2aError Internal = new(-32603, HttpStatusCode.InternalServerError, "INTERNAL", "INTERNAL_ERROR");
 }
 
-/// <summary>A call that is answered with an error.</summary>
-/// <param name="error">Which.</param>
-/// <param name="message">A sentence that says what to do.</param>
+/// <summary>The exception that is thrown to return an A2A error to the client.</summary>
+/// <param name="error">The A2A error type.</param>
+/// <param name="message">The error message, including the remedy.</param>
 internal sealed class A2aException(A2aError error, string message) : Exception(message)
 {
-    /// <summary>Which error it is.</summary>
+    /// <summary>The A2A error type.</summary>
     public A2aError Error => error;
 
-    /// <summary>What the peer refused, as A2A has it.</summary>
+    /// <summary>Converts a peer refusal to the corresponding A2A error.</summary>
     public static A2aException Of(Refusal refusal) =>
         new(
             refusal.Code switch
@@ -48,7 +48,7 @@ internal sealed class A2aException(A2aError error, string message) : Exception(m
             $"{refusal.Code}: {refusal.Message}"
         );
 
-    /// <summary>The error object of JSON-RPC.</summary>
+    /// <summary>Returns the JSON-RPC error object.</summary>
     public JsonObject ToJsonRpc() =>
         new()
         {
@@ -57,7 +57,7 @@ internal sealed class A2aException(A2aError error, string message) : Exception(m
             ["data"] = Details(),
         };
 
-    /// <summary>The body of an HTTP answer.</summary>
+    /// <summary>Returns the body of the HTTP+JSON error response.</summary>
     public JsonObject ToStatus() =>
         new()
         {

@@ -6,16 +6,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>What a request to <c>/a2a</c> asks for by its path (specification of A2A 1.0, section 11.3). Pure.</summary>
-/// <param name="Agent">Who is meant; null: whoever fits best.</param>
-/// <param name="Method">As JSON-RPC names it; null: the body does, or there is no such path.</param>
-/// <param name="IsJsonRpc">Whether the body names the method.</param>
-/// <param name="Named">Parameters that stand in the path.</param>
+/// <summary>The agent, method and parameters parsed from the path of an <c>/a2a</c> request (A2A 1.0 specification, section 11.3).</summary>
+/// <param name="Agent">The target agent, or null to use the best-matching agent.</param>
+/// <param name="Method">The JSON-RPC method name, or null if the request body specifies the method or the path is unknown.</param>
+/// <param name="IsJsonRpc">Whether the request is a JSON-RPC call, whose body specifies the method.</param>
+/// <param name="Named">The parameters contained in the path.</param>
 internal sealed record A2aRoute(ToolId? Agent, string? Method, bool IsJsonRpc, IReadOnlyList<(string Name, string Value)> Named)
 {
-    /// <summary>Reads a path.</summary>
-    /// <param name="verb">Of HTTP.</param>
-    /// <param name="path">What follows <c>/a2a</c>.</param>
+    /// <summary>Parses an A2A request path.</summary>
+    /// <param name="verb">The HTTP method.</param>
+    /// <param name="path">The part of the path after <c>/a2a</c>.</param>
     public static A2aRoute Of(string verb, string path)
     {
         var parts = path.Split('/', StringSplitOptions.RemoveEmptyEntries);
@@ -26,7 +26,7 @@ internal sealed record A2aRoute(ToolId? Agent, string? Method, bool IsJsonRpc, I
             return new A2aRoute(agent, null, HttpMethods.IsPost(verb), []);
         }
 
-        // A task's id may be followed by what is to be done with it.
+        // A task id can have an action suffix, such as ":cancel".
         var (task, action) =
             rest is ["tasks", var second, ..] && second.Split(':', 2) is var split ? (split[0], split.Length > 1 ? split[1] : null) : ("", null);
         (string? Method, (string, string)[] Named) found = (verb.ToUpperInvariant(), rest, action) switch
@@ -47,7 +47,7 @@ internal sealed record A2aRoute(ToolId? Agent, string? Method, bool IsJsonRpc, I
         return new A2aRoute(agent, found.Method, false, found.Named);
     }
 
-    /// <summary>A body with what stands in the query and the path.</summary>
+    /// <summary>Merges the query and path parameters into the request body.</summary>
     public JsonElement Complete(JsonElement body, IQueryCollection query)
     {
         var json = body.ValueKind == JsonValueKind.Object ? JsonObject.Create(body)! : [];

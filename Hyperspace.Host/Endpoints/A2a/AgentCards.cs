@@ -2,10 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>The cards by which A2A clients find this peer, and through it the agents of others. Pure.</summary>
+/// <summary>Builds the A2A agent cards for this peer and for the agents that clients can reach through it.</summary>
 internal static class AgentCards
 {
-    // What only its own server knows: how it is reached, and what was signed.
+    // Fields that are valid only for the agent's own server: connection details and signatures.
     private static readonly string[] Replaced =
     [
         "supportedInterfaces",
@@ -20,15 +20,15 @@ internal static class AgentCards
         "supportsAuthenticatedExtendedCard",
     ];
 
-    /// <summary>The peer itself: what it is asked for is done by whoever fits best.</summary>
-    /// <param name="url">Where it takes messages.</param>
-    /// <param name="version">Of the program.</param>
+    /// <summary>Builds the peer's own agent card. Tasks sent to this agent are routed to the best-matching agent in the network.</summary>
+    /// <param name="url">The URL that accepts messages.</param>
+    /// <param name="version">The program's version.</param>
     public static JsonObject OfPeer(string url, string version) =>
         Complete(
             new JsonObject
             {
                 ["name"] = "Hyperspace",
-                ["description"] = "Gives a task to the agent of the Hyperspace network that fits best, and pays it within a budget.",
+                ["description"] = "Delegates a task to the best-matching agent in the Hyperspace network and pays that agent within a budget.",
                 ["version"] = version,
                 ["skills"] = new JsonArray(
                     new JsonObject
@@ -36,8 +36,8 @@ internal static class AgentCards
                         ["id"] = "any",
                         ["name"] = "Any task",
                         ["description"] =
-                            "Say what is to be done. metadata.taskType names who can do it, as \"research\"; "
-                            + "metadata.budget is the most that it may cost, in USDC.",
+                            "Describe the task. Set metadata.taskType, such as \"research\", to select which agents can do it. "
+                                + "Set metadata.budget to the maximum cost in USDC.",
                         ["tags"] = new JsonArray("delegation"),
                     }
                 ),
@@ -45,9 +45,9 @@ internal static class AgentCards
             url
         );
 
-    /// <summary>An announced agent, to be reached through this peer.</summary>
-    /// <param name="card">What the agent says of itself.</param>
-    /// <param name="url">Where this peer takes messages for it.</param>
+    /// <summary>Rewrites an announced agent's card so that clients reach the agent through this peer.</summary>
+    /// <param name="card">The agent's original card.</param>
+    /// <param name="url">The URL at which this peer accepts messages for the agent.</param>
     public static JsonObject OfAgent(JsonObject card, string url)
     {
         foreach (var name in Replaced)
@@ -72,7 +72,7 @@ internal static class AgentCards
             }),
         ]);
 
-        // Clients of 0.3 read these, and the others pass them over.
+        // A2A 0.3 clients read these fields. Newer clients ignore them.
         card["url"] = url;
         card["preferredTransport"] = "JSONRPC";
         card["protocolVersion"] = "0.3.0";
@@ -87,7 +87,7 @@ internal static class AgentCards
                 ["httpAuthSecurityScheme"] = new JsonObject
                 {
                     ["scheme"] = "Bearer",
-                    ["description"] = "The token is in the file api-token of the peer's data directory.",
+                    ["description"] = "Use the token from the api-token file in the peer's data directory.",
                 },
             },
         };

@@ -8,26 +8,28 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>Tasks of this peer as A2A shows them, whichever way they came. Pure.</summary>
+/// <summary>Maps this peer's tasks to their A2A representation, regardless of which API created them.</summary>
 internal static class AgentTask
 {
     private const string ArtifactId = "output";
 
-    /// <summary>What a task keeps of the message that it came from.</summary>
+    /// <summary>Serializes the context id and the originating A2A message for storage with a task.</summary>
     public static string Remember(string contextId, JsonElement? message) =>
         new JsonObject
         {
             ["a2a"] = new JsonObject { ["contextId"] = contextId, ["message"] = message is { } said ? JsonSerializer.SerializeToNode(said) : null },
         }.ToJsonString(JsonText.Plain);
 
-    /// <summary>The conversation that a task belongs to; of one that came another way its session, else itself.</summary>
+    /// <summary>
+    /// Returns a task's A2A context id. For a task that was not created through A2A, returns its session id, or its task id if it has no session.
+    /// </summary>
     public static string? ContextOf(TaskView? task) =>
         task is null ? null : MemoryOf(task)?["contextId"]?.GetValue<string>() ?? task.Request.SessionId?.Value ?? task.Id.Value;
 
-    /// <summary>The message that a task came from; null when it came another way, or was long.</summary>
+    /// <summary>Returns the A2A message that created a task, or null if the task was not created through A2A or the message was too large to store.</summary>
     public static JsonObject? MessageOf(TaskView task) => MemoryOf(task)?["message"] as JsonObject;
 
-    /// <summary>What the agent that did the task wants to know, and its own id of the task; null when it asks nothing.</summary>
+    /// <summary>Returns the worker, its own task id and its question if the worker requires more input, or null otherwise.</summary>
     public static (ToolId Worker, string TaskId, string Text)? QuestionOf(TaskView task)
     {
         if (task is not { Status: WorkStatus.Completed, Output: { } json, Steps: [{ Worker: { } worker }] })
@@ -41,7 +43,7 @@ internal static class AgentTask
             : null;
     }
 
-    /// <summary>The task's state as A2A names it.</summary>
+    /// <summary>Returns the A2A name of the task's state.</summary>
     public static string StateOf(TaskView task) =>
         task.Status switch
         {
@@ -52,10 +54,10 @@ internal static class AgentTask
             _ => "TASK_STATE_WORKING",
         };
 
-    /// <summary>The whole task.</summary>
+    /// <summary>Converts a task to an A2A task object.</summary>
     /// <param name="task">The task.</param>
-    /// <param name="history">Most messages of its history; null: all.</param>
-    /// <param name="hasArtifacts">Whether to say what came of it.</param>
+    /// <param name="history">The maximum number of history messages to include, or null for all.</param>
+    /// <param name="hasArtifacts">Whether to include the task's output as an artifact.</param>
     public static JsonObject Of(TaskView task, int? history = null, bool hasArtifacts = true)
     {
         var json = new JsonObject
@@ -78,7 +80,7 @@ internal static class AgentTask
         return json;
     }
 
-    /// <summary>What is new of a task, as events of a stream.</summary>
+    /// <summary>Returns the stream events that describe the changes between two snapshots of a task.</summary>
     public static IEnumerable<JsonObject> News(TaskView before, TaskView now)
     {
         if (ArtifactOf(now) is { } artifact && ArtifactOf(before) is null)

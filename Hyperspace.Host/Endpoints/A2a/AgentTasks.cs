@@ -12,22 +12,22 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>What A2A clients can do with tasks: the same tasks that <c>recursive.*</c> has.</summary>
-/// <param name="actors">The peer.</param>
-/// <param name="watch">Reads what workers said.</param>
-/// <param name="webhooks">Who is told of tasks.</param>
+/// <summary>Task operations for A2A clients. They act on the same tasks as the <c>recursive.*</c> API methods.</summary>
+/// <param name="actors">The peer's actors.</param>
+/// <param name="watch">The watcher that reads the workers' text output.</param>
+/// <param name="webhooks">The webhooks registered for tasks.</param>
 internal sealed class AgentTasks(PeerActors actors, TaskWatch watch, Webhooks webhooks)
 {
     private const int AllTasks = 10_000;
     private const int Page = 50;
     private const int LargestPage = 100;
 
-    // A first search for workers comes before the answer.
+    // The reply arrives only after an initial search for workers.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(7);
     private TaskCompletionSource _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Begins the task that a message asks for, or goes on with the one that it answers.</summary>
+    /// <summary>Starts a task for an A2A message, or continues the task whose input request the message responds to.</summary>
     public async Task<TaskView> BeginAsync(JsonElement parameters, ToolId? agent, CancellationToken cancellationToken)
     {
         TaskView? answered = null;
@@ -38,12 +38,12 @@ internal sealed class AgentTasks(PeerActors actors, TaskWatch watch, Webhooks we
             {
                 throw new A2aException(
                     A2aError.UnsupportedOperation,
-                    $"The task '{id}' takes no more messages; send this one without a taskId, with the same contextId."
+                    $"Task '{id}' does not accept more messages. Send the message without a taskId and with the same contextId."
                 );
             }
         }
 
-        // All is read before anything begins that costs money.
+        // Validate the whole request before starting anything that costs money.
         var sent = SentMessage.Read(parameters, agent, answered);
         var configuration = parameters.Member("configuration") ?? default;
         _ = NumberOf(configuration, "historyLength");
@@ -62,7 +62,7 @@ internal sealed class AgentTasks(PeerActors actors, TaskWatch watch, Webhooks we
         return begun;
     }
 
-    /// <summary>Begins a task.</summary>
+    /// <summary>Starts the task for a parsed message.</summary>
     public async Task<TaskView> RunAsync(SentMessage sent, CancellationToken cancellationToken)
     {
         var begun = await AskAsync<TaskView>(
@@ -74,39 +74,39 @@ internal sealed class AgentTasks(PeerActors actors, TaskWatch watch, Webhooks we
         return begun;
     }
 
-    /// <summary>Completes when the next task has begun here, in any conversation.</summary>
+    /// <summary>Returns a task that completes when this service next starts a task, in any context.</summary>
     public Task NextAsync() => Volatile.Read(ref _next).Task;
 
-    /// <summary>All tasks of this peer, the newest first.</summary>
+    /// <summary>Lists this peer's tasks, newest first.</summary>
     public async Task<IReadOnlyList<TaskEntry>> EntriesAsync(CancellationToken cancellationToken) =>
         (await AskAsync<TaskList>(new TaskCommands.List(Limit: AllTasks), BeginTimeout, cancellationToken)).Tasks;
 
-    /// <summary>The task as it is now.</summary>
+    /// <summary>Returns a task's current state.</summary>
     public async Task<TaskView> GetAsync(string id, CancellationToken cancellationToken) =>
         await watch.WithWordsAsync(await AskAsync<TaskView>(new TaskCommands.Get(new TaskId(id)), BeginTimeout, cancellationToken), cancellationToken);
 
-    /// <summary>The task when it has ended.</summary>
+    /// <summary>Waits for a task to end and returns its final state.</summary>
     public async Task<TaskView> WaitAsync(TaskId id, CancellationToken cancellationToken) =>
         await watch.WithWordsAsync(await AskAsync<TaskView>(new TaskCommands.Wait(id), LongestWait, cancellationToken), cancellationToken);
 
-    /// <summary>Calls a task off; one that has ended stays as it is.</summary>
+    /// <summary>Cancels a task. A task that has already ended is left unchanged.</summary>
     public Task<TaskView> CallOffAsync(TaskId id, CancellationToken cancellationToken) =>
         AskAsync<TaskView>(new TaskCommands.Cancel(id), BeginTimeout, cancellationToken);
 
-    /// <summary>Calls a task off that has not ended.</summary>
+    /// <summary>Cancels a running task. Throws if the task has already ended.</summary>
     public async Task<TaskView> CancelAsync(string id, CancellationToken cancellationToken) =>
         (await GetAsync(id, cancellationToken)).EndedAt is null
         && await CallOffAsync(new TaskId(id), cancellationToken) is { Status: WorkStatus.Canceled } canceled
             ? canceled
-            : throw new A2aException(A2aError.TaskNotCancelable, $"The task '{id}' has ended.");
+            : throw new A2aException(A2aError.TaskNotCancelable, $"Task '{id}' cannot be canceled because it has already ended.");
 
-    /// <summary>A page of tasks, the newest first.</summary>
+    /// <summary>Returns a page of tasks, newest first.</summary>
     public async Task<JsonObject> ListAsync(JsonElement parameters, CancellationToken cancellationToken)
     {
         var size = NumberOf(parameters, "pageSize") ?? Page;
         if (size is < 1 or > LargestPage)
         {
-            throw new A2aException(A2aError.InvalidParams, $"'pageSize' is 1 to {LargestPage}, not {size}.");
+            throw new A2aException(A2aError.InvalidParams, $"'pageSize' must be between 1 and {LargestPage}, but was {size}.");
         }
 
         var (contextId, wanted, after) = (parameters.Text("contextId"), StatusOf(parameters.Text("status")), parameters.Time("statusTimestampAfter"));
@@ -128,7 +128,7 @@ internal sealed class AgentTasks(PeerActors actors, TaskWatch watch, Webhooks we
         };
     }
 
-    /// <summary>A number, which stands as a text in the query of a URL.</summary>
+    /// <summary>Reads an optional integer parameter. Also accepts a string, because URL query values are strings.</summary>
     public static int? NumberOf(JsonElement parameters, string name) =>
         parameters.Member(name) switch
         {
@@ -136,13 +136,13 @@ internal sealed class AgentTasks(PeerActors actors, TaskWatch watch, Webhooks we
             { ValueKind: JsonValueKind.Number } number when number.TryGetInt32(out var value) => value,
             { ValueKind: JsonValueKind.String } text
                 when int.TryParse(text.GetString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) => value,
-            _ => throw new A2aException(A2aError.InvalidParams, $"'{name}' must be a whole number."),
+            _ => throw new A2aException(A2aError.InvalidParams, $"'{name}' must be an integer."),
         };
 
     private static bool IsOf(string contextId, TaskEntry task) =>
         task.Id.Value.StartsWith(SentMessage.PrefixOf(contextId), StringComparison.Ordinal) || task.SessionId?.Value == contextId || task.Id.Value == contextId;
 
-    // A task whose agent asks something is completed to this peer, and none is ever in the last two states.
+    // This peer treats a task that requires input as completed. No task is ever in the last two states.
     private static WorkStatus? StatusOf(string? state) =>
         state switch
         {
@@ -152,7 +152,7 @@ internal sealed class AgentTasks(PeerActors actors, TaskWatch watch, Webhooks we
             "TASK_STATE_FAILED" => WorkStatus.Failed,
             "TASK_STATE_CANCELED" => WorkStatus.Canceled,
             "TASK_STATE_REJECTED" or "TASK_STATE_AUTH_REQUIRED" => WorkStatus.Waiting,
-            _ => throw new A2aException(A2aError.InvalidParams, $"There is no state '{state}'; TASK_STATE_WORKING is one."),
+            _ => throw new A2aException(A2aError.InvalidParams, $"Unknown task state '{state}'. Use an A2A state such as TASK_STATE_WORKING."),
         };
 
     private async Task<TReply> AskAsync<TReply>(object message, TimeSpan timeout, CancellationToken cancellationToken)

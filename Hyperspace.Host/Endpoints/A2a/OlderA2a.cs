@@ -5,17 +5,18 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>
-/// A2A 0.3 over JSON-RPC, as calls of 1.0 and their answers. Its methods have a slash in their names, so that nothing else need tell the version. Pure.
+/// Converts A2A 0.3 JSON-RPC requests to A2A 1.0, and 1.0 responses back to 0.3. Only 0.3 method names contain a slash, so the name alone identifies the
+/// version.
 /// </summary>
 internal static class OlderA2a
 {
     private const string StatePrefix = "TASK_STATE_";
 
-    /// <summary>Whether a method is one of 0.3.</summary>
+    /// <summary>Returns whether a method name belongs to A2A 0.3.</summary>
     public static bool Has(string method) => method.Contains('/', StringComparison.Ordinal);
 
-    /// <summary>The call that a client of 1.0 would make.</summary>
-    /// <exception cref="A2aException">There is none.</exception>
+    /// <summary>Converts an A2A 0.3 call to the equivalent 1.0 call.</summary>
+    /// <exception cref="A2aException">The method has no A2A 1.0 equivalent.</exception>
     public static (string Method, JsonElement Parameters) Read(string method, JsonElement parameters) =>
         method switch
         {
@@ -26,10 +27,10 @@ internal static class OlderA2a
             "tasks/resubscribe" => ("SubscribeToTask", parameters),
             "agent/getAuthenticatedExtendedCard" => ("GetExtendedAgentCard", parameters),
             _ when OlderWebhooks.Has(method) => OlderWebhooks.Read(method, parameters),
-            _ => throw new A2aException(A2aError.NoMethod, $"There is no method '{method}'; message/send sends a message."),
+            _ => throw new A2aException(A2aError.NoMethod, $"Unknown method '{method}'. Use message/send to send a message."),
         };
 
-    /// <summary>An answer, or an event of a stream, as clients of 0.3 read it.</summary>
+    /// <summary>Converts an A2A 1.0 response or stream event to the 0.3 format.</summary>
     public static JsonNode? Write(JsonObject answer) =>
         OlderWebhooks.Write(answer, out var isWebhook) is var webhook && isWebhook ? webhook
         : answer["task"] is JsonObject task ? Task(task)

@@ -4,20 +4,22 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>Webhooks of A2A 0.3, as those of 1.0. Who asks for one is told in the words of 0.3. Pure.</summary>
+/// <summary>
+/// Converts webhook (push notification) calls between A2A 0.3 and 1.0. A webhook that is registered through 0.3 receives its notifications in the 0.3 format.
+/// </summary>
 internal static class OlderWebhooks
 {
-    /// <summary>Marks a webhook whose receiver reads 0.3; no member of A2A's.</summary>
+    /// <summary>The JSON property that marks a webhook whose receiver expects A2A 0.3. This property is not part of the A2A specification.</summary>
     public const string Mark = "isOlder";
 
     private const string Methods = "tasks/pushNotificationConfig/";
     private const string Config = "pushNotificationConfig";
 
-    /// <summary>Whether a method is about webhooks.</summary>
+    /// <summary>Returns whether a method is an A2A 0.3 webhook method.</summary>
     public static bool Has(string method) => method.StartsWith(Methods, StringComparison.Ordinal);
 
-    /// <summary>The call that a client of 1.0 would make.</summary>
-    /// <exception cref="A2aException">There is none.</exception>
+    /// <summary>Converts an A2A 0.3 webhook call to the equivalent 1.0 call.</summary>
+    /// <exception cref="A2aException">The method has no A2A 1.0 equivalent.</exception>
     public static (string Method, JsonElement Parameters) Read(string method, JsonElement parameters) =>
         method[Methods.Length..] switch
         {
@@ -25,10 +27,10 @@ internal static class OlderWebhooks
             "get" => ("GetTaskPushNotificationConfig", Named(parameters)),
             "list" => ("ListTaskPushNotificationConfigs", Named(parameters)),
             "delete" => ("DeleteTaskPushNotificationConfig", Named(parameters)),
-            _ => throw new A2aException(A2aError.NoMethod, $"There is no method '{method}'; {Methods}set asks for a webhook."),
+            _ => throw new A2aException(A2aError.NoMethod, $"Unknown method '{method}'. Use {Methods}set to register a webhook."),
         };
 
-    /// <summary>What a message asks for, as 1.0 has it.</summary>
+    /// <summary>Converts an A2A 0.3 webhook configuration to the 1.0 format.</summary>
     public static JsonObject Newer(JsonObject config)
     {
         var newer = (JsonObject)config.DeepClone();
@@ -42,9 +44,12 @@ internal static class OlderWebhooks
         return newer;
     }
 
-    /// <summary>A webhook, a list of them or nothing, as clients of 0.3 read it; null also when the answer is none of these.</summary>
-    /// <param name="answer">An answer of 1.0.</param>
-    /// <param name="isOne">Whether it is one of these.</param>
+    /// <summary>
+    /// Converts a response that contains a webhook or a list of webhooks to the A2A 0.3 format. Returns null for an empty response or any other kind of
+    /// response.
+    /// </summary>
+    /// <param name="answer">An A2A 1.0 response.</param>
+    /// <param name="isOne">Whether the response is a webhook, a list of webhooks, or empty.</param>
     public static JsonNode? Write(JsonObject answer, out bool isOne)
     {
         isOne = answer.Count == 0 || answer["configs"] is JsonArray || (answer["url"] is not null && answer["taskId"] is not null);
@@ -59,7 +64,7 @@ internal static class OlderWebhooks
         var newer = Newer(parameters.Member(Config) is { ValueKind: JsonValueKind.Object } config ? JsonObject.Create(config)! : []);
         newer["taskId"] = taskId;
 
-        // A client that has one webhook needs no name for it.
+        // A client with a single webhook can omit its id.
         newer["id"] ??= taskId;
         return JsonSerializer.SerializeToElement(newer);
     }

@@ -11,24 +11,24 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>A message that an A2A client sent, and the task that it asks for. Pure.</summary>
-/// <param name="TaskId">Of the new task: the same message again is the same task.</param>
-/// <param name="Request">What is to be done.</param>
+/// <summary>A task request parsed from an A2A client's message.</summary>
+/// <param name="TaskId">The id of the new task. Resending the same message yields the same id, which makes the request idempotent.</param>
+/// <param name="Request">The task to run.</param>
 internal sealed record SentMessage(TaskId TaskId, TaskRequest Request)
 {
-    /// <summary>What a task may cost unless its message says otherwise, in USDC.</summary>
+    /// <summary>The default budget for a task whose message specifies none, in USDC.</summary>
     public const decimal DefaultBudget = 0.1m;
 
-    // Shorter ones are made up by hand, and used again.
+    // Shorter ids are usually handwritten and reused.
     private const int UniqueId = 16;
     private const int MaxContextBytes = 48 * 1024;
     private static readonly TimeSpan DefaultTime = TimeSpan.FromHours(1);
 
-    /// <summary>Reads the parameters of SendMessage.</summary>
-    /// <param name="parameters">As the client sent them.</param>
-    /// <param name="agent">Who is to do it; null: whoever fits best.</param>
-    /// <param name="answered">The task that the message answers; null: none.</param>
-    /// <exception cref="A2aException">They can't be meant.</exception>
+    /// <summary>Parses the parameters of a SendMessage call.</summary>
+    /// <param name="parameters">The parameters as the client sent them.</param>
+    /// <param name="agent">The agent that should run the task, or null to use the best-matching agent.</param>
+    /// <param name="answered">The task whose input request the message responds to, or null if there is none.</param>
+    /// <exception cref="A2aException">The parameters are invalid.</exception>
     public static SentMessage Read(JsonElement parameters, ToolId? agent, TaskView? answered = null)
     {
         if (
@@ -36,7 +36,7 @@ internal sealed record SentMessage(TaskId TaskId, TaskRequest Request)
             || message.Member("parts").Items().ToList() is not { Count: > 0 } parts
         )
         {
-            throw new A2aException(A2aError.InvalidParams, "'message' must be an object with one or more 'parts', as {\"parts\":[{\"text\":\"…\"}]}.");
+            throw new A2aException(A2aError.InvalidParams, "'message' must be an object with at least one entry in 'parts', for example {\"parts\":[{\"text\":\"…\"}]}.");
         }
 
         var text = string.Join('\n', parts.Select(TextOf).OfType<string>());
@@ -49,7 +49,7 @@ internal sealed record SentMessage(TaskId TaskId, TaskRequest Request)
         };
         if (text.Length == 0 && json is null)
         {
-            throw new A2aException(A2aError.InvalidParams, "The message's 'parts' say nothing; give one with a 'text'.");
+            throw new A2aException(A2aError.InvalidParams, "The message's 'parts' have no content. Include a part with 'text'.");
         }
 
         var messageId = message.Text("messageId") is { Length: >= UniqueId } own ? own : null;
@@ -70,11 +70,11 @@ internal sealed record SentMessage(TaskId TaskId, TaskRequest Request)
         return new SentMessage(new TaskId($"{PrefixOf(contextId)}{unique}"), request);
     }
 
-    // The same message again begins no other conversation.
+    // Resending the same message must not start a new conversation.
     private static string NewContext(string? messageId, ToolId? agent) =>
         (messageId is null ? Guid.NewGuid() : new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{messageId}\n{agent}")).AsSpan(0, 16))).ToString();
 
-    /// <summary>What the ids of a conversation's tasks begin with, so that they are found without a look at all tasks.</summary>
+    /// <summary>Returns the id prefix shared by all tasks of a context, so that they can be found without loading every task.</summary>
     public static string PrefixOf(string contextId) => $"task_{HashOf(contextId)}";
 
     private static JsonNode InputOf(string text, JsonNode? data, ToolId? worker, string contextId, TaskView? answered)
@@ -141,16 +141,16 @@ internal sealed record SentMessage(TaskId TaskId, TaskRequest Request)
             ? $"{part.Text("filename")}\n{Encoding.UTF8.GetString(bytes)}".TrimStart()
             : throw new A2aException(
                 A2aError.ContentTypeNotSupported,
-                "Send texts, data, or the URL of a file: files of other types don't travel with a task."
+                "Unsupported file type: only text files can be sent inline. Send text, data or the file's URL."
             );
     }
 
-    // Clients have a place for metadata in the request, and in the message.
+    // Clients can put metadata in the request or in the message.
     private static JsonElement? Metadata(JsonElement parameters, JsonElement message, string name)
     {
         var value = parameters.Member("metadata")?.Member(name) ?? message.Member("metadata")?.Member(name);
         return name == "taskType" && value is { ValueKind: not JsonValueKind.String }
-            ? throw new A2aException(A2aError.InvalidParams, "'metadata.taskType' must be a text, as \"research\".")
+            ? throw new A2aException(A2aError.InvalidParams, "'metadata.taskType' must be a string, such as \"research\".")
             : value;
     }
 
@@ -161,10 +161,10 @@ internal sealed record SentMessage(TaskId TaskId, TaskRequest Request)
             return DefaultBudget.ToAmount(Currency.Usdc);
         }
 
-        var error = "it is no number.";
+        var error = "expected a number.";
         return budget is { ValueKind: JsonValueKind.Number } number && Amount.TryParseJsonNumber(number.GetRawText(), Currency.Usdc, out var amount, out error)
             ? amount
-            : throw new A2aException(A2aError.InvalidParams, $"'metadata.budget' is the most that the task may cost, in USDC: {error}");
+            : throw new A2aException(A2aError.InvalidParams, $"Invalid 'metadata.budget' (the task's maximum cost in USDC): {error}");
     }
 
     private static string HashOf(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));

@@ -11,15 +11,17 @@ using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>Watches tasks of this peer.</summary>
-/// <param name="actors">The peer.</param>
-/// <param name="system">Where they are watched from.</param>
+/// <summary>Streams state changes of this peer's tasks.</summary>
+/// <param name="actors">The peer's actors.</param>
+/// <param name="system">The actor system that hosts the relay actors.</param>
 internal sealed class TaskWatch(PeerActors actors, ActorSystem system)
 {
     private const int NewsAhead = 16;
 
-    /// <summary>The task now, and again after each change, until it has ended. Who reads slowly misses states in between, and not the last one.</summary>
-    /// <exception cref="A2aException">There is no such task.</exception>
+    /// <summary>
+    /// Yields a task's current state and then each change until the task ends. A slow reader can miss intermediate states but always receives the final state.
+    /// </summary>
+    /// <exception cref="A2aException">The task does not exist.</exception>
     public async IAsyncEnumerable<TaskView> WatchAsync(TaskId id, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
@@ -39,9 +41,8 @@ internal sealed class TaskWatch(PeerActors actors, ActorSystem system)
     }
 
     /// <summary>
-    /// The task with what its worker said beside the data that it gave, as the step's last progress: a task's output is one or the other, and A2A has both.
-    /// The text
-    /// stands in the trace of the task's session, cut when it is long.
+    /// Adds the text that a worker returned alongside its data to the task, as the step's last progress message. A task's output holds either text or data, but
+    /// A2A carries both. The text comes from the trace of the task's session, where long text is truncated.
     /// </summary>
     public async Task<TaskView> WithWordsAsync(TaskView task, CancellationToken cancellationToken)
     {
@@ -57,7 +58,7 @@ internal sealed class TaskWatch(PeerActors actors, ActorSystem system)
         }
         catch (JsonRpcException)
         {
-            // The words are beside the data; what the task gave is told without them.
+            // The text is optional, so return the task's output without it.
             return task;
         }
 
@@ -82,7 +83,7 @@ internal sealed class TaskWatch(PeerActors actors, ActorSystem system)
                 }
             });
             Receive<Refusal>(refusal => views.TryComplete(A2aException.Of(refusal)));
-            // A task whose actor stopped, as after a failed write, goes on in another one.
+            // If the task's actor stops, for example after a failed write, a new actor resumes the task. Subscribe again.
             Receive<ReceiveTimeout>(_ => tasks.Tell(new TaskCommands.Watch(id)));
             Context.SetReceiveTimeout(TimeSpan.FromMinutes(1));
             tasks.Tell(new TaskCommands.Watch(id));

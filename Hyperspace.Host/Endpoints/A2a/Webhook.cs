@@ -6,25 +6,25 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>Where somebody wants to be told of a task. Token and credentials are secrets.</summary>
-/// <param name="TaskId">The task.</param>
-/// <param name="Id">Names the webhook among those of the task.</param>
-/// <param name="Url">Where the news are posted.</param>
-/// <param name="Token">Goes with them; null: none.</param>
-/// <param name="Scheme">Of the credentials, as Bearer; null: there are none.</param>
-/// <param name="Credentials">What the receiver wants to see.</param>
-/// <param name="IsOlder">Whether it is told in the words of A2A 0.3.</param>
+/// <summary>A webhook that receives push notifications for a task. The token and the credentials are secrets.</summary>
+/// <param name="TaskId">The id of the task.</param>
+/// <param name="Id">The webhook's id, unique within the task.</param>
+/// <param name="Url">The URL that notifications are posted to.</param>
+/// <param name="Token">The token sent with each notification, or null if there is none.</param>
+/// <param name="Scheme">The authentication scheme, such as Bearer, or null if there are no credentials.</param>
+/// <param name="Credentials">The credentials that the receiver requires in the Authorization header.</param>
+/// <param name="IsOlder">Whether notifications use the A2A 0.3 format.</param>
 internal sealed record Webhook(string TaskId, string Id, string Url, string? Token, string? Scheme, string? Credentials, bool IsOlder = false)
 {
     private const int Longest = 4096;
 
-    /// <summary>The webhook that a client asks for.</summary>
-    /// <exception cref="A2aException">Nothing may be posted there.</exception>
+    /// <summary>Parses and validates a client's webhook configuration.</summary>
+    /// <exception cref="A2aException">The URL is not allowed, or a field is invalid.</exception>
     public static Webhook Read(string taskId, JsonElement given)
     {
         var config = given.Member("pushNotificationConfig") ?? given;
         var (url, authentication) = (config.Text("url"), config.Member("authentication"));
-        // In 0.3 a webhook without an id has its task's.
+        // In A2A 0.3, a webhook's id defaults to the task id.
         var isOlder = config.IsTrue(OlderWebhooks.Mark);
         var hook = new Webhook(
             taskId,
@@ -39,17 +39,17 @@ internal sealed record Webhook(string TaskId, string Id, string Url, string? Tok
         );
         if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || IsOutOfReach(uri))
         {
-            throw new A2aException(A2aError.InvalidParams, "A webhook's 'url' begins with http:// or https://, and is on the internet or on this machine.");
+            throw new A2aException(A2aError.InvalidParams, "Invalid webhook 'url': expected an http:// or https:// URL with a public or loopback address.");
         }
 
         return new[] { hook.Id, hook.Url, hook.Token, hook.Scheme, hook.Credentials }.All(text =>
             text is null || (text.Length <= Longest && !text.Any(char.IsControl))
         )
             ? hook
-            : throw new A2aException(A2aError.InvalidParams, $"The texts of a webhook have at most {Longest} characters, in one line.");
+            : throw new A2aException(A2aError.InvalidParams, $"Each webhook field must be a single line of at most {Longest} characters.");
     }
 
-    /// <summary>The webhook as A2A shows it.</summary>
+    /// <summary>Converts the webhook to its A2A JSON representation.</summary>
     public JsonObject ToJson()
     {
         var json = new JsonObject
@@ -71,7 +71,7 @@ internal sealed record Webhook(string TaskId, string Id, string Url, string? Tok
         return json;
     }
 
-    // Names are looked up when something is posted, and refused then.
+    // Host names are resolved and checked when a notification is posted.
     private static bool IsOutOfReach(Uri url) =>
         !PublicAddresses.IsLoopback(url.Host) && IPAddress.TryParse(url.Host.Trim('[', ']'), out var address) && !PublicAddresses.IsPublic(address);
 }

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>
-/// Posts the news of tasks to whoever asked for them, also after a restart of this peer, until the task has ended. Each is tried a few times. Addresses of
-/// private networks are refused, but for this machine itself, whose programs are the clients.
+/// Posts task updates to registered webhooks until the task ends, including across peer restarts. A failed delivery is retried a few times. Private network
+/// addresses are rejected. Loopback is allowed because the API's clients run on this machine.
 /// </summary>
 internal sealed partial class Webhooks : IDisposable
 {
@@ -42,7 +42,7 @@ internal sealed partial class Webhooks : IDisposable
     };
     private readonly Dictionary<(string TaskId, string Id), (Webhook Hook, CancellationTokenSource Stop)> _hooks = [];
 
-    /// <summary>Goes on with the webhooks of a data directory.</summary>
+    /// <summary>Loads and resumes the webhooks stored in the data directory.</summary>
     public Webhooks(PeerOptions options, TaskWatch watch, IHostApplicationLifetime lifetime, ILogger<Webhooks> log)
     {
         (_file, _watch, _log, _stopping) = (Path.Combine(options.DataDirectory, FileName), watch, log, lifetime.ApplicationStopping);
@@ -55,8 +55,8 @@ internal sealed partial class Webhooks : IDisposable
         }
     }
 
-    /// <summary>Posts the news of a task from now on; a webhook of the same id is replaced.</summary>
-    /// <exception cref="A2aException">Nothing may be posted there.</exception>
+    /// <summary>Registers a webhook for a task, replacing any webhook with the same id.</summary>
+    /// <exception cref="A2aException">The webhook is invalid, or the limit on webhooks is reached.</exception>
     public JsonObject Add(TaskId task, JsonElement given)
     {
         var hook = Webhook.Read(task.Value, given);
@@ -64,7 +64,7 @@ internal sealed partial class Webhooks : IDisposable
         {
             if (!_hooks.ContainsKey((hook.TaskId, hook.Id)) && (_hooks.Count >= Most || _hooks.Keys.Count(k => k.TaskId == hook.TaskId) >= MostOfTask))
             {
-                throw new A2aException(A2aError.InvalidParams, $"There are at most {MostOfTask} webhooks for a task, and {Most} in all; delete one first.");
+                throw new A2aException(A2aError.InvalidParams, $"Too many webhooks: the maximum is {MostOfTask} per task and {Most} in total. Delete a webhook first.");
             }
 
             Stop(hook.TaskId, hook.Id);
@@ -75,7 +75,7 @@ internal sealed partial class Webhooks : IDisposable
         return hook.ToJson();
     }
 
-    /// <summary>The webhooks of a task.</summary>
+    /// <summary>Returns the webhooks registered for a task.</summary>
     public IReadOnlyList<Webhook> Of(string taskId)
     {
         lock (_gate)
@@ -84,7 +84,7 @@ internal sealed partial class Webhooks : IDisposable
         }
     }
 
-    /// <summary>Posts nothing more there.</summary>
+    /// <summary>Removes a webhook and stops its notifications.</summary>
     public void Remove(string taskId, string id)
     {
         lock (_gate)
@@ -130,7 +130,7 @@ internal sealed partial class Webhooks : IDisposable
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // It was removed, or goes on after the restart.
+            // The webhook was removed, or the peer is stopping and resumes it after the restart.
             return;
         }
         catch (A2aException e)
@@ -141,7 +141,7 @@ internal sealed partial class Webhooks : IDisposable
         Remove(hook.TaskId, hook.Id);
     }
 
-    /// <summary>What a receiver is told of a change: in 0.3 that is the whole task.</summary>
+    /// <summary>Creates the notifications for a task change. An A2A 0.3 receiver gets the whole task each time.</summary>
     private static IEnumerable<JsonNode> NewsFor(Webhook hook, TaskView? before, TaskView view)
     {
         var task = new JsonObject { ["task"] = AgentTask.Of(view) };
@@ -178,7 +178,7 @@ internal sealed partial class Webhooks : IDisposable
                     return;
                 }
 
-                reason = $"it answered {(int)response.StatusCode}";
+                reason = $"the receiver returned HTTP {(int)response.StatusCode}";
             }
             catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !stopping.IsCancellationRequested)
             {
@@ -195,6 +195,6 @@ internal sealed partial class Webhooks : IDisposable
         }
     }
 
-    [LoggerMessage(LogLevel.Warning, "The webhook at {Host} was not told of the task {TaskId}: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "Webhook delivery to {Host} failed for task {TaskId}: {Reason}")]
     private partial void LogLost(string host, string taskId, string reason);
 }

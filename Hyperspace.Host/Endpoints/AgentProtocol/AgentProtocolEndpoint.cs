@@ -16,13 +16,13 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
-/// LangChain's Agent Protocol 0.1.6 at <c>/agent-protocol</c>, behind the token, for its own clients and those of LangGraph. Where these want another
-/// answer to the same request, the request tells who asks: LangGraph's name an <c>assistant_id</c>, and take any type, where clients made of the
-/// protocol's OpenAPI document take JSON.
+/// Serves LangChain's Agent Protocol 0.1.6 at <c>/agent-protocol</c>, with token authentication, for Agent Protocol and LangGraph clients. Where the two expect
+/// different responses, the client type is inferred from the request. LangGraph clients send an <c>assistant_id</c> and accept any media type. Clients
+/// generated from the protocol's OpenAPI document accept only JSON.
 /// </summary>
 internal static partial class AgentProtocolEndpoint
 {
-    /// <summary>Where it is.</summary>
+    /// <summary>The base path of the Agent Protocol routes.</summary>
     public const string Base = "/agent-protocol";
 
     private const string Json = "application/json";
@@ -61,7 +61,7 @@ internal static partial class AgentProtocolEndpoint
         api.Map("/{**path}", context =>
             WriteErrorAsync(
                 context,
-                ProtocolException.NotFound($"There is no {context.Request.Method} {context.Request.Path} here; docs/agent-protocol.md tells what there is.")
+                ProtocolException.NotFound($"Unknown route: {context.Request.Method} {context.Request.Path}. See docs/agent-protocol.md for the supported routes.")
             )
         );
     }
@@ -79,7 +79,7 @@ internal static partial class AgentProtocolEndpoint
         api.Serve("GET", "/threads/{thread}/state", call => call.Get<ProtocolThreads>().StateAsync(call.Thread!, call.Aborted));
         api.Serve("POST", "/threads/{thread}/commands", call => call.Get<ThreadCommands>().AnswerAsync(call.Thread!, call.Body, call.Aborted));
 
-        // The second path is that of LangGraph's clients, and so is the GET without a WebSocket.
+        // LangGraph clients use the second path, and also use GET without a WebSocket.
         foreach (var path in new[] { "/threads/{thread}/stream", "/threads/{thread}/stream/events" })
         {
             api.Serve("POST", path, FollowAsync);
@@ -131,11 +131,11 @@ internal static partial class AgentProtocolEndpoint
         api.Serve("DELETE", "/store/items", call => call.Get<StoreItems>().DeleteAsync(call.Body, call.Aborted));
         api.Serve("GET", "/store/items", async call =>
         {
-            // One text has the names with points between them.
+            // A single value contains the namespace segments, separated by dots.
             var given = call.Context.Request.Query["namespace"];
             IReadOnlyList<string> space = given.Count == 1 ? given[0]!.Split('.', StringSplitOptions.RemoveEmptyEntries) : [.. given.Select(n => n!)];
             var item = await call.Get<StoreItems>().GetAsync(space, call.Query.Text("key"), call.Aborted);
-            return item is null && call.TakesOnlyJson ? throw ProtocolException.NotFound("There is no such item.") : item ?? ProtocolCall.Null;
+            return item is null && call.TakesOnlyJson ? throw ProtocolException.NotFound("Item not found.") : item ?? ProtocolCall.Null;
         });
         api.Serve("POST", "/store/items/search", call => call.Get<StoreItems>().SearchAsync(call.Body, call.Aborted));
         api.Serve("POST", "/store/namespaces", async call =>
@@ -147,7 +147,7 @@ internal static partial class AgentProtocolEndpoint
 
     private static Task<TaskView> RunAsync(ProtocolCall call) => call.Get<ProtocolRuns>().GetAsync(call.Thread, call.Named("run")!, call.Aborted);
 
-    // LangGraph's clients put what stands in these headers behind the address that they were given.
+    // LangGraph clients append these header values to their configured base URL.
     private static async Task<TaskView> BeginAsync(ProtocolCall call)
     {
         var run = await call.Get<ProtocolRuns>().BeginAsync(call.Thread, call.Body, call.Aborted);
@@ -161,7 +161,7 @@ internal static partial class AgentProtocolEndpoint
         var runs = call.Get<ProtocolRuns>();
         try
         {
-            // Spaces before the answer keep the connection open.
+            // Send spaces before the response to keep the connection open.
             var ended = runs.WaitAsync(run, call.Aborted);
             await call.UntilAsync(ended, " ", Json);
             return isOfLangGraph ? await runs.ValuesAsync(await ended, call.Aborted) : await runs.ResultAsync(await ended, call.Aborted);
@@ -202,27 +202,27 @@ internal static partial class AgentProtocolEndpoint
     {
         if (call.Context.WebSockets.IsWebSocketRequest)
         {
-            throw ProtocolException.Invalid($"Events come over HTTP here: POST {call.Context.Request.Path} with the 'channels' that you want.");
+            throw ProtocolException.Invalid($"WebSocket is not supported on this route. To receive events, POST {call.Context.Request.Path} with a list of 'channels'.");
         }
 
         var thread = call.Get<ProtocolThreads>().Find(call.Thread!);
         return ListenAsync(call, ended => call.Get<ThreadFeed>().NewsAsync(thread.Id, ended), e => Event(e.Event, e.Data));
     }
 
-    /// <summary>Sends what has no end of its own, until the client or the peer ends.</summary>
+    /// <summary>Sends an unbounded event stream until the client disconnects or the peer stops.</summary>
     private static async Task<JsonNode?> ListenAsync<T>(ProtocolCall call, Func<CancellationToken, IAsyncEnumerable<T>> news, Func<T, string> write)
     {
         var stopping = call.Get<IHostApplicationLifetime>().ApplicationStopping;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(call.Aborted, stopping);
         try
         {
-            // The client begins a run when it knows that it will hear of it.
+            // The client waits for the subscription to be confirmed before it starts a run.
             await call.WriteAsync(": listening\n\n", EventStream);
             await SendAsync(call, news(ended.Token), write);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // The client sees that the stream has ended, and asks again.
+            // The client sees the end of the stream and reconnects.
         }
 
         return null;
@@ -265,7 +265,7 @@ internal static partial class AgentProtocolEndpoint
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The client is gone.
+            // The client disconnected.
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {
@@ -275,7 +275,7 @@ internal static partial class AgentProtocolEndpoint
                 LogFailed(context.RequestServices.GetRequiredService<ILogger<ProtocolCall>>(), e);
             }
 
-            await WriteErrorAsync(context, refused ?? new(HttpStatusCode.InternalServerError, ErrorCodes.Internal, "The peer failed; its log has more."));
+            await WriteErrorAsync(context, refused ?? new(HttpStatusCode.InternalServerError, ErrorCodes.Internal, "Internal error. See the peer's log for details."));
         }
     }
 
@@ -286,6 +286,6 @@ internal static partial class AgentProtocolEndpoint
         return context.Response.WriteAsync(error.ToJson().ToJsonString(JsonText.Plain), context.RequestAborted);
     }
 
-    [LoggerMessage(LogLevel.Error, "A call of the Agent Protocol failed in a way that is a defect")]
+    [LoggerMessage(LogLevel.Error, "Unhandled exception in an Agent Protocol call")]
     private static partial void LogFailed(ILogger logger, Exception defect);
 }

@@ -8,8 +8,10 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Who can be given a run: whoever fits best, those that serve a task type, and each announced A2A agent.</summary>
-/// <param name="actors">The peer.</param>
+/// <summary>
+/// Lists the agents that can execute an Agent Protocol run: the default agent that picks the best match, one agent per task type, and each announced A2A agent.
+/// </summary>
+/// <param name="actors">The peer's actors.</param>
 /// <param name="time">The clock.</param>
 internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
 {
@@ -40,7 +42,7 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
         ["additionalProperties"] = true,
     };
 
-    /// <summary>Agents by name and metadata; those that do tasks of one type at several peers are one.</summary>
+    /// <summary>Searches agents by name and metadata. Workers that serve the same task type on different peers appear as one agent.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (name, (offset, limit)) = (body.Text("name") ?? body.Text("graph_id"), ProtocolThreads.PageOf(body));
@@ -52,8 +54,8 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
         return new JsonArray([.. all.Skip(offset).Take(limit)]);
     }
 
-    /// <summary>An agent.</summary>
-    /// <exception cref="ProtocolException">Nobody is known of that id.</exception>
+    /// <summary>Returns the agent with the given id.</summary>
+    /// <exception cref="ProtocolException">No agent has that id.</exception>
     public async Task<JsonNode?> GetAsync(string id, CancellationToken cancellationToken)
     {
         if (id == RunRequest.Anybody)
@@ -67,10 +69,10 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
             : await FindAsync(null, [WorkerTags.TypePrefix + id], cancellationToken);
         return found.FirstOrDefault(tool => !isTool || tool.Id.Value == id) is { } agent
             ? Show(agent)
-            : throw ProtocolException.NotFound($"No agent '{id}' is known; POST /agents/search lists them, and '{RunRequest.Anybody}' is whoever fits best.");
+            : throw ProtocolException.NotFound($"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.Anybody}' to select the best match automatically.");
     }
 
-    /// <summary>What an agent takes and gives: the same of all.</summary>
+    /// <summary>Returns an agent's input, output, state and config schemas, which are the same for all agents.</summary>
     public async Task<JsonNode?> GetSchemasAsync(string id, CancellationToken cancellationToken)
     {
         var json = new JsonObject { ["agent_id"] = (await GetAsync(id, cancellationToken))!["agent_id"]!.DeepClone() };
@@ -90,7 +92,7 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
         return (await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + Grace, cancellationToken)).Tools;
     }
 
-    private JsonObject Anybody() => Show(RunRequest.Anybody, "Gives a task to the agent of the network that fits best, and pays it within a budget.", []);
+    private JsonObject Anybody() => Show(RunRequest.Anybody, "Delegates a task to the best-matching agent in the network and pays that agent within a budget.", []);
 
     private JsonObject Show(DiscoveredTool tool)
     {
@@ -103,7 +105,7 @@ internal sealed class ProtocolAgents(PeerActors actors, TimeProvider time)
 
     private JsonObject Show(string id, string description, JsonObject metadata, string? name = null)
     {
-        // An assistant of LangGraph was created at some time; these are there whenever they are asked for.
+        // LangGraph assistants have a creation time. These agents are generated on demand, so use the current time.
         var now = time.GetUtcNow().UtcDateTime;
         return new JsonObject
         {

@@ -6,39 +6,39 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>A request of an Agent Protocol client.</summary>
-/// <param name="Context">Of HTTP.</param>
-/// <param name="Body">Its JSON; undefined when it has none.</param>
+/// <summary>A request from an Agent Protocol client.</summary>
+/// <param name="Context">The HTTP context.</param>
+/// <param name="Body">The JSON body, or an undefined element if the request has no body.</param>
 internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
 {
-    // Clients give up a connection that is silent for five minutes.
+    // Clients close a connection that is idle for five minutes.
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(15);
 
-    /// <summary>Answers null, where no answer at all is one without a body.</summary>
+    /// <summary>A sentinel that a handler returns to respond with JSON null. Returning a null reference sends a response without a body.</summary>
     public static JsonNode Null { get; } = new JsonObject();
 
-    /// <summary>When the client is gone.</summary>
+    /// <summary>A token that is canceled when the client disconnects.</summary>
     public CancellationToken Aborted => Context.RequestAborted;
 
-    /// <summary>The thread that the path names.</summary>
+    /// <summary>The thread id from the path, or null if the path has none.</summary>
     public string? Thread => Named("thread");
 
-    /// <summary>What stands in the query, as a body would have it.</summary>
+    /// <summary>The query string parameters as a JSON object, in the same shape as a request body.</summary>
     public JsonElement Query =>
         JsonSerializer.SerializeToElement(Context.Request.Query.ToDictionary(q => q.Key, q => q.Value.Count == 1 ? (object?)q.Value[0] : q.Value.ToArray()));
 
-    /// <summary>Whether it is a client made of the protocol's OpenAPI document.</summary>
+    /// <summary>Whether the Accept header names JSON, which identifies a client generated from the protocol's OpenAPI document.</summary>
     public bool TakesOnlyJson => Context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>A service of the peer.</summary>
+    /// <summary>Resolves a service from the request's service provider.</summary>
     public T Get<T>()
         where T : notnull => Context.RequestServices.GetRequiredService<T>();
 
-    /// <summary>A part of the path; a slash in it is escaped by the client, and left so by the server.</summary>
+    /// <summary>Returns a path parameter with slashes decoded. Clients escape slashes, and the server does not unescape them.</summary>
     public string? Named(string name) => (Context.GetRouteValue(name) as string)?.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
-    /// Waits until work has ended, however it does, and meanwhile sends something that means nothing now and then. The work ends when the client is gone.
+    /// Waits for a task to complete or fail, and sends keep-alive text periodically in the meantime. The task must end when the client disconnects.
     /// </summary>
     public async Task UntilAsync(Task work, string nothing, string contentType)
     {
@@ -50,7 +50,7 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Sends a part of the answer, at once.</summary>
+    /// <summary>Writes part of the response and flushes it immediately.</summary>
     public async Task WriteAsync(string text, string contentType)
     {
         if (!Context.Response.HasStarted)

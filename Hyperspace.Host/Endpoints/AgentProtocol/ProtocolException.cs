@@ -6,28 +6,28 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>A call that is answered with an error of the Agent Protocol.</summary>
-/// <param name="status">Of HTTP.</param>
-/// <param name="code">Out of <see cref="ErrorCodes"/>.</param>
-/// <param name="message">A sentence that says what to do.</param>
+/// <summary>The exception that is thrown to return an Agent Protocol error to the client.</summary>
+/// <param name="status">The HTTP status code.</param>
+/// <param name="code">An error code from <see cref="ErrorCodes"/>.</param>
+/// <param name="message">The error message, including the remedy.</param>
 internal sealed class ProtocolException(HttpStatusCode status, string code, string message) : Exception(message)
 {
-    /// <summary>Of HTTP.</summary>
+    /// <summary>The HTTP status code.</summary>
     public HttpStatusCode Status => status;
 
-    /// <summary>Out of <see cref="ErrorCodes"/>.</summary>
+    /// <summary>An error code from <see cref="ErrorCodes"/>.</summary>
     public string Code => code;
 
-    /// <summary>What can't be meant.</summary>
+    /// <summary>Creates an error for an invalid request (HTTP 422).</summary>
     public static ProtocolException Invalid(string message) => new(HttpStatusCode.UnprocessableEntity, ErrorCodes.InvalidParams, message);
 
-    /// <summary>What is not there.</summary>
+    /// <summary>Creates an error for a resource that does not exist (HTTP 404).</summary>
     public static ProtocolException NotFound(string message) => new(HttpStatusCode.NotFound, ErrorCodes.NotFound, message);
 
-    /// <summary>What can't be done now.</summary>
+    /// <summary>Creates an error for a request that conflicts with the current state (HTTP 409).</summary>
     public static ProtocolException Conflict(string message) => new(HttpStatusCode.Conflict, ErrorCodes.Conflict, message);
 
-    /// <summary>What the rest of the peer refused, in the protocol's form; null for a defect.</summary>
+    /// <summary>Converts an A2A or JSON-RPC error to an Agent Protocol error. Returns null for an unexpected exception.</summary>
     public static ProtocolException? Of(Exception e) =>
         e switch
         {
@@ -40,7 +40,7 @@ internal sealed class ProtocolException(HttpStatusCode status, string code, stri
             _ => null,
         };
 
-    /// <summary>The body of the answer.</summary>
+    /// <summary>Returns the body of the error response.</summary>
     public JsonObject ToJson() => new() { ["code"] = code, ["message"] = Message };
 
     private static HttpStatusCode StatusOf(string code) =>

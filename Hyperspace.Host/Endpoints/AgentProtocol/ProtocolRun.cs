@@ -5,18 +5,18 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Tasks of this peer as runs of the Agent Protocol, whichever way they came. Pure.</summary>
+/// <summary>Maps this peer's tasks to Agent Protocol runs, regardless of which API created them.</summary>
 internal static class ProtocolRun
 {
     private const string TaskPrefix = "task_";
 
-    /// <summary>The run's id: the UUID that the task's id has.</summary>
+    /// <summary>Returns a task's run id, which is the UUID contained in the task id.</summary>
     public static string IdOf(TaskId task) => Guid.ParseExact(task.Value[TaskPrefix.Length..], "N").ToString();
 
-    /// <summary>The task that a run is; null when the id is none.</summary>
+    /// <summary>Returns the task id for a run id, or null if the run id is not a UUID.</summary>
     public static TaskId? TaskOf(string runId) => Guid.TryParse(runId, out var id) ? new TaskId($"{TaskPrefix}{id:N}") : null;
 
-    /// <summary>The run's status.</summary>
+    /// <summary>Returns the Agent Protocol run status of a task.</summary>
     public static string StatusOf(TaskView task) =>
         task.Status switch
         {
@@ -26,7 +26,7 @@ internal static class ProtocolRun
             _ => "pending",
         };
 
-    /// <summary>The whole run.</summary>
+    /// <summary>Converts a task to an Agent Protocol run object.</summary>
     public static JsonObject Of(TaskView task)
     {
         var asked = AgentTask.MessageOf(task)?["metadata"] as JsonObject;
@@ -53,7 +53,7 @@ internal static class ProtocolRun
         return json;
     }
 
-    /// <summary>Why a run did not complete, as clients read it.</summary>
+    /// <summary>Returns the JSON error object for a run that did not complete.</summary>
     public static JsonObject ErrorJson(TaskView task)
     {
         var (code, message) = ErrorOf(task);
@@ -62,6 +62,6 @@ internal static class ProtocolRun
 
     private static (string Code, string Message) ErrorOf(TaskView task) =>
         task.Error?.Split(": ", 2) is [var code, var message] ? (code, message)
-        : task.Status == WorkStatus.Canceled ? ("CANCELED", task.Error ?? "The run was cancelled.")
+        : task.Status == WorkStatus.Canceled ? ("CANCELED", task.Error ?? "The run was canceled.")
         : (ErrorCodes.ToolFailed, task.Error ?? "The run failed.");
 }

@@ -7,27 +7,29 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Runs: the same tasks that <c>recursive.*</c> and A2A have.</summary>
-/// <param name="store">The threads.</param>
-/// <param name="threads">What they say.</param>
+/// <summary>Implements the Agent Protocol's run operations. Runs are the same tasks that <c>recursive.*</c> and A2A expose.</summary>
+/// <param name="store">The thread store.</param>
+/// <param name="threads">The thread operations, which provide a thread's runs.</param>
 /// <param name="tasks">The peer's tasks.</param>
-/// <param name="watch">Follows them.</param>
+/// <param name="watch">The watcher that reports task changes.</param>
 internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, AgentTasks tasks, TaskWatch watch)
 {
     private const int Gates = 64;
     private readonly SemaphoreSlim[] _gates = [.. Enumerable.Range(0, Gates).Select(_ => new SemaphoreSlim(1))];
 
-    /// <summary>Begins a run. One at a time runs in a thread.</summary>
-    /// <param name="threadId">The thread; null: the body may name one, else the run has none.</param>
-    /// <param name="body">The request.</param>
-    /// <param name="cancellationToken">Ends what comes before the run. Its beginning is waited for in any case: who is gone by then may want it to end.</param>
+    /// <summary>Starts a run. A thread can have only one active run at a time.</summary>
+    /// <param name="threadId">The thread id, or null to use the id in the request body. If neither is set, the run has no thread.</param>
+    /// <param name="body">The request body.</param>
+    /// <param name="cancellationToken">
+    /// Cancels the steps before the run starts. The start itself is always awaited, because the run may have to be canceled if the client has disconnected.
+    /// </param>
     public async Task<TaskView> BeginAsync(string? threadId, JsonElement body, CancellationToken cancellationToken)
     {
         var run = RunRequest.Read(body);
         threadId ??= body.Text("thread_id");
         if (body.Text("on_completion") == "delete" && threadId is not null)
         {
-            throw ProtocolException.Invalid("Delete the thread when you have read what came of it, or run without one.");
+            throw ProtocolException.Invalid("\"on_completion\":\"delete\" is not supported for a run in a thread. Delete the thread after reading the result, or run without a thread.");
         }
 
         var thread =
@@ -41,7 +43,7 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
             return await tasks.RunAsync(run.ToTask(Guid.NewGuid().ToString(), [], null), CancellationToken.None);
         }
 
-        // One after the other: two that come together are not both the only one.
+        // Serialize starts per thread, so that two concurrent requests cannot both find the thread idle.
         var gate = _gates[(uint)thread.Id.GetHashCode(StringComparison.Ordinal) % Gates];
         await gate.WaitAsync(cancellationToken);
         try
@@ -52,8 +54,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
                 if (body.Text("multitask_strategy") is not ("interrupt" or "rollback"))
                 {
                     throw ProtocolException.Conflict(
-                        $"The thread '{thread.Id}' is busy with the run {ProtocolRun.IdOf(busy.Id)}: wait for it, or cancel it with "
-                            + "\"multitask_strategy\":\"interrupt\"."
+                        $"Thread '{thread.Id}' is busy with run {ProtocolRun.IdOf(busy.Id)}. "
+                            + $"Wait for that run to end, or cancel it by passing \"multitask_strategy\":\"interrupt\"."
                     );
                 }
 
@@ -72,29 +74,32 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         }
     }
 
-    /// <summary>The task that a run is.</summary>
-    /// <param name="threadId">Its thread; null: any.</param>
-    /// <param name="runId">The run.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="ProtocolException">There is none of that id.</exception>
+    /// <summary>Returns the task behind a run.</summary>
+    /// <param name="threadId">The thread that the run must belong to, or null for any thread.</param>
+    /// <param name="runId">The run id.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="ProtocolException">No run has that id.</exception>
     public async Task<TaskView> GetAsync(string? threadId, string runId, CancellationToken cancellationToken) =>
         !store.IsHidden(runId)
         && ProtocolRun.TaskOf(runId) is { } id
         && await tasks.GetAsync(id.Value, cancellationToken) is var task
         && (threadId is null || AgentTask.ContextOf(task) == threadId)
             ? task
-            : throw ProtocolException.NotFound($"There is no run '{runId}'{(threadId is null ? "" : $" in the thread '{threadId}'")}.");
+            : throw ProtocolException.NotFound($"Run '{runId}' not found{(threadId is null ? "" : $" in thread '{threadId}'")}.");
 
-    /// <summary>The task when it has ended.</summary>
+    /// <summary>Waits for a run to end and returns its final state.</summary>
     public Task<TaskView> WaitAsync(TaskView task, CancellationToken cancellationToken) => tasks.WaitAsync(task.Id, cancellationToken);
 
-    /// <summary>What the thread says after a run that has ended; why it did not complete, in the form that LangGraph's clients raise.</summary>
+    /// <summary>
+    /// Returns the thread's state after a run has ended. If the run did not complete, returns its error in the format that LangGraph clients raise as an
+    /// exception.
+    /// </summary>
     public async Task<JsonObject> ValuesAsync(TaskView task, CancellationToken cancellationToken) =>
         task.Status == WorkStatus.Completed
             ? (await BeforeAsync(task, cancellationToken)).After(task).ToJson()
             : new JsonObject { ["__error__"] = ProtocolRun.ErrorJson(task) };
 
-    /// <summary>The run with what the thread says after it.</summary>
+    /// <summary>Returns a run together with the thread's values and messages after that run.</summary>
     public async Task<JsonObject> ResultAsync(TaskView task, CancellationToken cancellationToken)
     {
         var state = (await BeforeAsync(task, cancellationToken)).After(task);
@@ -106,7 +111,7 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         };
     }
 
-    /// <summary>Runs that a client looks for, the newest first.</summary>
+    /// <summary>Returns the runs that match a search request, newest first.</summary>
     public async Task<JsonNode?> SearchAsync(string? threadId, JsonElement body, CancellationToken cancellationToken)
     {
         threadId ??= body.Text("thread_id");
@@ -141,24 +146,24 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         return found;
     }
 
-    /// <summary>Calls a run off that has not ended.</summary>
+    /// <summary>Cancels an active run. Throws if the run has already ended.</summary>
     public Task CancelAsync(TaskView task, CancellationToken cancellationToken) => tasks.CancelAsync(task.Id.Value, cancellationToken);
 
-    /// <summary>Calls a run off that nobody waits for any more.</summary>
+    /// <summary>Cancels a run whose client has disconnected.</summary>
     public Task AbandonAsync(TaskView task) => tasks.CallOffAsync(task.Id, CancellationToken.None);
 
-    /// <summary>Shows a run no more; the thread keeps what it said.</summary>
+    /// <summary>Hides a finished run from clients. The run's messages remain in its thread.</summary>
     public void Delete(TaskView task)
     {
         if (task.EndedAt is null)
         {
-            throw ProtocolException.Conflict("The run has not ended; cancel it first.");
+            throw ProtocolException.Conflict("The run is still active. Cancel it before deleting it.");
         }
 
         store.HideRun(ProtocolRun.IdOf(task.Id));
     }
 
-    /// <summary>The news of a run until it has ended, each with the name of its kind.</summary>
+    /// <summary>Yields a run's stream events, each with its event name, until the run ends.</summary>
     public async IAsyncEnumerable<(string Event, JsonNode Data)> StreamAsync(
         TaskView run,
         IReadOnlyList<string> modes,
@@ -192,7 +197,7 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         }
     }
 
-    /// <summary>What the thread said before a run; nothing, when it has none.</summary>
+    /// <summary>Returns the thread's state before a run, or the empty state if the run has no thread.</summary>
     public async Task<ThreadState> BeforeAsync(TaskView run, CancellationToken cancellationToken) =>
         store.Find(AgentTask.ContextOf(run)!) is { } thread
             ? (await threads.RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken))

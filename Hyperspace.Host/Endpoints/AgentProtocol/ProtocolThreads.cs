@@ -6,19 +6,19 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Threads as clients see them: what was written into them, and the tasks that are their runs.</summary>
-/// <param name="store">What is kept of them.</param>
+/// <summary>Implements the Agent Protocol's thread operations. A thread combines the state that clients wrote with the tasks that are its runs.</summary>
+/// <param name="store">The thread store.</param>
 /// <param name="tasks">The peer's tasks.</param>
 internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
 {
     private const int MaxCopiedCharacters = 128 * 1024;
 
-    /// <summary>Creates a thread, or gives the one of that id when the client wants that.</summary>
+    /// <summary>Creates a thread. Returns the existing thread instead if the id is in use and <c>if_exists</c> is <c>do_nothing</c>.</summary>
     public async Task<JsonNode?> CreateAsync(JsonElement body, CancellationToken cancellationToken)
     {
         if (body.Member("supersteps") is { ValueKind: not JsonValueKind.Null })
         {
-            throw ProtocolException.Invalid("A thread takes no 'supersteps' here; PATCH it with the 'messages' that it begins with.");
+            throw ProtocolException.Invalid("'supersteps' is not supported. Create the thread, then PATCH it with its initial 'messages'.");
         }
 
         var id = body.Text("thread_id");
@@ -26,7 +26,7 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         return await ShowAsync(thread ?? store.Create(id, MetadataOf(body), ThreadState.Empty), cancellationToken);
     }
 
-    /// <summary>A thread.</summary>
+    /// <summary>Returns the thread with the given id as JSON.</summary>
     public Task<JsonNode?> GetAsync(string id, CancellationToken cancellationToken) => ShowAsync(Find(id), cancellationToken);
 
     /// <summary>Merges metadata, messages and values into a thread.</summary>
@@ -35,7 +35,7 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         var (messages, values) = (ChatMessage.ReadAll(body.Member("messages") ?? body.Member("values")?.Member("messages")), ObjectOf(body.Member("values")));
         if (body.Member("checkpoint") is { ValueKind: not JsonValueKind.Null })
         {
-            throw ProtocolException.Invalid("A thread goes on from where it is; copy it to go on from there in two ways.");
+            throw ProtocolException.Invalid("'checkpoint' is not supported: a thread always continues from its latest state. Copy the thread to branch it.");
         }
 
         var state = messages is null && values is null ? null : (await StateAsync(Find(id), cancellationToken)).With(messages ?? [], values);
@@ -53,7 +53,7 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         return await ShowAsync(changed, cancellationToken);
     }
 
-    /// <summary>Forgets a thread; what runs in it is cancelled.</summary>
+    /// <summary>Deletes a thread and cancels its active runs.</summary>
     public async Task<JsonNode?> DeleteAsync(string id, CancellationToken cancellationToken)
     {
         foreach (var run in Of(Find(id), await tasks.EntriesAsync(cancellationToken)).Where(run => run.EndedAt is null))
@@ -65,7 +65,7 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         return null;
     }
 
-    /// <summary>A new thread that says the same; its newest messages when there are very many.</summary>
+    /// <summary>Creates a copy of a thread. If the messages exceed the size limit, only the newest are copied.</summary>
     public async Task<JsonNode?> CopyAsync(string id, CancellationToken cancellationToken)
     {
         var thread = Find(id);
@@ -74,7 +74,7 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         return await ShowAsync(store.Create(null, (JsonObject)thread.Metadata.DeepClone(), state with { Messages = [.. newest] }), cancellationToken);
     }
 
-    /// <summary>Threads that a client looks for, the ones that something happened in last first.</summary>
+    /// <summary>Returns the threads that match a search request, most recently updated first.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (offset, limit) = PageOf(body);
@@ -102,7 +102,7 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         return found;
     }
 
-    /// <summary>What the thread said after each of its runs, the newest first.</summary>
+    /// <summary>Returns the thread's state after each completed run, newest first.</summary>
     public async Task<JsonNode?> HistoryAsync(string id, JsonElement body, CancellationToken cancellationToken)
     {
         var thread = Find(id);
@@ -129,15 +129,15 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
         ]);
     }
 
-    /// <summary>The newest entry of the history.</summary>
+    /// <summary>Returns the newest checkpoint in a thread's history.</summary>
     public async Task<JsonNode?> StateAsync(string id, CancellationToken cancellationToken) =>
         ((JsonArray)(await HistoryAsync(id, default, cancellationToken))!)[0]!.DeepClone();
 
-    /// <summary>What a thread says now.</summary>
+    /// <summary>Returns a thread's current state.</summary>
     public async Task<ThreadState> StateAsync(StoredThread thread, CancellationToken cancellationToken) =>
         (await RunsAsync(thread, await tasks.EntriesAsync(cancellationToken), cancellationToken)).Aggregate(thread.State, (state, run) => state.After(run));
 
-    /// <summary>The newest runs of a thread since a client wrote it, the oldest first.</summary>
+    /// <summary>Returns a thread's most recent runs since a client last wrote its state, oldest first.</summary>
     public async Task<IReadOnlyList<TaskView>> RunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>
         await Task.WhenAll(
             Of(thread, entries)
@@ -147,27 +147,27 @@ internal sealed class ProtocolThreads(ThreadStore store, AgentTasks tasks)
                 .Select(run => tasks.GetAsync(run.Id.Value, cancellationToken))
         );
 
-    /// <summary>The newest run of a thread; null: none since a client wrote it.</summary>
+    /// <summary>Returns a thread's latest run, or null if there has been none since a client last wrote its state.</summary>
     public async Task<TaskView?> LastRunAsync(string id, CancellationToken cancellationToken) =>
         (await RunsAsync(Find(id), await tasks.EntriesAsync(cancellationToken), cancellationToken)).LastOrDefault();
 
-    /// <summary>A thread.</summary>
-    /// <exception cref="ProtocolException">There is none of that id.</exception>
+    /// <summary>Returns the stored thread with the given id.</summary>
+    /// <exception cref="ProtocolException">No thread has that id.</exception>
     public StoredThread Find(string id) => store.Find(id) ?? throw ThreadStore.Missing(id);
 
-    /// <summary>Whether an object has all members that are wanted.</summary>
+    /// <summary>Returns whether a JSON object contains every property of the filter with an equal value.</summary>
     public static bool Has(JsonObject json, JsonObject? wanted) => wanted?.All(w => JsonNode.DeepEquals(json[w.Key], w.Value)) != false;
 
-    /// <summary>The metadata of a request.</summary>
+    /// <summary>Returns a request's metadata, or an empty object if it has none.</summary>
     public static JsonObject MetadataOf(JsonElement body) => ObjectOf(body.Member("metadata")) ?? [];
 
-    /// <summary>Which part of a list is wanted.</summary>
+    /// <summary>Returns a request's pagination offset and limit.</summary>
     public static (int Offset, int Limit) PageOf(JsonElement body) =>
         (Math.Max(0, AgentTasks.NumberOf(body, "offset") ?? 0), Math.Clamp(AgentTasks.NumberOf(body, "limit") ?? 10, 1, 1000));
 
     private static JsonObject? ObjectOf(JsonElement? given) => given is { ValueKind: JsonValueKind.Object } json ? JsonObject.Create(json) : null;
 
-    // A thread that was deleted had tasks of the same name, when its id is used again.
+    // If a deleted thread's id is reused, its old tasks have the same prefix. Exclude them by start time.
     private static IEnumerable<TaskEntry> Of(StoredThread thread, IReadOnlyList<TaskEntry> entries)
     {
         var prefix = SentMessage.PrefixOf(thread.Id);

@@ -6,16 +6,16 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>The events of a run. They are made of its task, so that they are the same whenever a client asks for them. Pure.</summary>
+/// <summary>Derives a run's events from its task, so that a client gets the same events on every request.</summary>
 internal static class RunEvents
 {
-    // A place is a time with room for the events of one millisecond; what ends a run comes after what began it.
+    // A sequence number is a timestamp in milliseconds plus an index within that millisecond. End events sort after start events.
     private const long PlacesPerMillisecond = 1000;
     private const int FirstOfEnd = 100;
 
-    /// <summary>How the run began.</summary>
+    /// <summary>Creates the events for the start of a run.</summary>
     /// <param name="run">The run.</param>
-    /// <param name="before">What the thread said before it.</param>
+    /// <param name="before">The thread's state before the run.</param>
     public static IEnumerable<ThreadEvent> Begun(TaskView run, ThreadState before)
     {
         List<(string, JsonObject)> events = [("lifecycle", Lifecycle(run, "started"))];
@@ -27,16 +27,16 @@ internal static class RunEvents
         return Number(run, run.StartedAt, 0, events);
     }
 
-    /// <summary>What its worker says meanwhile.</summary>
+    /// <summary>Creates the event for a worker's progress message.</summary>
     public static ThreadEvent Said(TaskView run, string progress, DateTimeOffset now)
     {
         var id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(progress)).AsSpan(0, 8));
         return new ThreadEvent("custom", new JsonObject { ["name"] = ThreadEvent.Progress, ["payload"] = progress }, $"{run.Id}-{id}", null, now);
     }
 
-    /// <summary>How the run ended, and what came of it.</summary>
+    /// <summary>Creates the events for the end of a run, including its result.</summary>
     /// <param name="run">The run, which has ended.</param>
-    /// <param name="before">What the thread said before it.</param>
+    /// <param name="before">The thread's state before the run.</param>
     public static IEnumerable<ThreadEvent> Ended(TaskView run, ThreadState before)
     {
         List<(string, JsonObject)> events = [];
@@ -69,10 +69,10 @@ internal static class RunEvents
         return Number(run, run.EndedAt!.Value, FirstOfEnd, events);
     }
 
-    /// <summary>The last place that events of the run have; none while it goes on.</summary>
+    /// <summary>Returns the highest sequence number that the run's events can have, or null if the run is still active.</summary>
     public static long? LastPlaceOf(TaskView run) => run.EndedAt is { } end ? PlaceOf(end, (int)PlacesPerMillisecond - 1) : null;
 
-    /// <summary>A run's status as events name it.</summary>
+    /// <summary>Returns a run's status name as used in lifecycle events.</summary>
     public static string StatusOf(TaskView run) =>
         ProtocolRun.StatusOf(run) switch
         {
@@ -82,7 +82,7 @@ internal static class RunEvents
             _ => "failed",
         };
 
-    /// <summary>Who was given the run.</summary>
+    /// <summary>Returns the id of the agent that the run was sent to.</summary>
     public static string AgentOf(TaskView run) => ProtocolRun.Of(run)["agent_id"]!.ToString();
 
     private static JsonObject Lifecycle(TaskView run, string status)
@@ -101,7 +101,7 @@ internal static class RunEvents
         return json;
     }
 
-    // An answer comes in one piece.
+    // The whole reply is sent as a single delta.
     private static IEnumerable<JsonObject> Message(ChatMessage answer) =>
         [
             new()

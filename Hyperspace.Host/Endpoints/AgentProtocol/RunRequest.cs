@@ -7,31 +7,31 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>What a client wants to be run. A run is the task that A2A would make of the same words. Pure.</summary>
-/// <param name="AgentId">Who is asked: <see cref="Anybody"/>, a task type, or an agent as PEER/NAME.</param>
-/// <param name="Messages">What it is told.</param>
-/// <param name="Data">What it is given besides; null: nothing.</param>
-/// <param name="Metadata">The client's own.</param>
-/// <param name="StreamModes">Which news it wants.</param>
+/// <summary>A client's request to start a run. The run becomes the same task that an A2A message with the same content would create.</summary>
+/// <param name="AgentId">The target agent: <see cref="Anybody"/>, a task type, or a specific agent as PEER/NAME.</param>
+/// <param name="Messages">The input messages.</param>
+/// <param name="Data">Additional input data, or null if there is none.</param>
+/// <param name="Metadata">The client-defined metadata.</param>
+/// <param name="StreamModes">The stream modes that the client requested.</param>
 internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Messages, JsonNode? Data, JsonObject Metadata, IReadOnlyList<string> StreamModes)
 {
-    /// <summary>The agent that gives a run to whoever fits best.</summary>
+    /// <summary>The id of the default agent, which routes a run to the best-matching agent.</summary>
     public const string Anybody = "hyperspace";
 
     private const int MaxHistoryCharacters = 128 * 1024;
     private static readonly string[] Modes = ["values", "updates", "messages", "messages-tuple", "custom"];
     private static readonly string[] Unknown = ["command", "checkpoint", "checkpoint_id", "interrupt_before", "interrupt_after", "after_seconds", "webhook"];
 
-    /// <summary>The agent, when one is named.</summary>
+    /// <summary>The tool id of the target agent, or null if the request does not name a specific agent.</summary>
     public ToolId? Agent => AgentId.Contains('/', StringComparison.Ordinal) ? new ToolId(AgentId) : null;
 
-    /// <summary>Reads the body of a request.</summary>
-    /// <exception cref="ProtocolException">It can't be meant.</exception>
+    /// <summary>Parses the body of a run request.</summary>
+    /// <exception cref="ProtocolException">The request is invalid.</exception>
     public static RunRequest Read(JsonElement body)
     {
         if (Array.Find(Unknown, name => body.Member(name) is { ValueKind: not JsonValueKind.Null }) is { } unknown)
         {
-            throw ProtocolException.Invalid($"A run takes no '{unknown}' here; leave it out.");
+            throw ProtocolException.Invalid($"'{unknown}' is not supported for runs. Remove it from the request.");
         }
 
         var input = body.Member("input");
@@ -49,7 +49,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         }
 
         return messages.All(m => m.Text.Length == 0) && data is null
-            ? throw ProtocolException.Invalid("Say what is to be done, as {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.")
+            ? throw ProtocolException.Invalid("The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.")
             : new RunRequest(
                 (body.Text("agent_id") ?? body.Text("assistant_id")) is { Length: > 0 } agent ? agent : Anybody,
                 messages,
@@ -59,21 +59,21 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             );
     }
 
-    /// <summary>The kinds of news that a client asks for.</summary>
-    /// <exception cref="ProtocolException">There is no such kind.</exception>
+    /// <summary>Parses the requested stream modes. Defaults to "values".</summary>
+    /// <exception cref="ProtocolException">A stream mode is unknown.</exception>
     public static IReadOnlyList<string> ModesOf(JsonElement? given)
     {
         string[] modes = given is { ValueKind: JsonValueKind.String } one ? [one.GetString()!] : [.. given.Items().Select(m => m.ToString())];
         return Array.Find(modes, m => !Modes.Contains(m)) is { } unknown
-                ? throw ProtocolException.Invalid($"There is no stream_mode '{unknown}'; there are {string.Join(", ", Modes)}.")
+                ? throw ProtocolException.Invalid($"Unknown stream_mode '{unknown}'. Supported modes: {string.Join(", ", Modes)}.")
             : modes.Length == 0 ? [Modes[0]]
             : modes;
     }
 
-    /// <summary>The task.</summary>
-    /// <param name="threadId">The thread, which is a conversation to A2A.</param>
-    /// <param name="earlier">What the thread says already.</param>
-    /// <param name="answered">The task whose question this answers; null: none.</param>
+    /// <summary>Converts the run request to a task submission.</summary>
+    /// <param name="threadId">The thread id, which is used as the A2A context id.</param>
+    /// <param name="earlier">The thread's existing messages.</param>
+    /// <param name="answered">The task whose input request this run responds to, or null if there is none.</param>
     public SentMessage ToTask(string threadId, IReadOnlyList<ChatMessage> earlier, TaskView? answered)
     {
         var parts = new JsonArray([
@@ -109,7 +109,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         };
         var sent = SentMessage.Read(JsonSerializer.SerializeToElement(new JsonObject { ["message"] = message }), Agent, answered);
 
-        // An agent that is named, or answered, knows the conversation by its id.
+        // A named agent, or an agent that requested input, tracks the conversation by its id and needs no history.
         return Agent is null && answered is null && earlier.Count + Messages.Count > 1
             ? sent with
             {

@@ -11,24 +11,24 @@ using Hyperspace.Host.Endpoints.A2a;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
-/// The protocol's long-term memory: an item is a private note of this peer, which the network keeps. The note's session names the item, and its tags each
-/// namespace that the item is in.
+/// Implements the Agent Protocol's store (long-term memory). Each item is a private note of this peer, stored in the network. The note's session id identifies
+/// the item, and its tags identify the namespaces that contain the item.
 /// </summary>
-/// <param name="actors">The peer.</param>
+/// <param name="actors">The peer's actors.</param>
 /// <param name="time">The clock.</param>
 internal sealed class StoreItems(PeerActors actors, TimeProvider time)
 {
-    // A note has 16 tags, and one is for all items.
+    // A note can have 16 tags, and one tag marks the root namespace of all items.
     private const int MaxDepth = 15;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Creates an item, or gives it another value.</summary>
+    /// <summary>Creates an item or replaces its value.</summary>
     public async Task<JsonNode?> PutAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (space, key) = (NamesOf(body.Member("namespace")), KeyOf(body.Text("key")));
         if (body.Member("value") is not { ValueKind: JsonValueKind.Object } value || space.Count > MaxDepth)
         {
-            throw ProtocolException.Invalid($"An item has a 'value' that is an object, and a 'namespace' of at most {MaxDepth} names.");
+            throw ProtocolException.Invalid($"Invalid item: 'value' must be an object, and 'namespace' can have at most {MaxDepth} segments.");
         }
 
         var (session, now) = (SessionOf(space, key), time.GetUtcNow().UtcDateTime);
@@ -51,11 +51,11 @@ internal sealed class StoreItems(PeerActors actors, TimeProvider time)
         return null;
     }
 
-    /// <summary>An item; null when there is none.</summary>
+    /// <summary>Returns an item, or null if it does not exist.</summary>
     public async Task<JsonNode?> GetAsync(IReadOnlyList<string> space, string? key, CancellationToken cancellationToken) =>
         (await ListAsync(SessionOf(space, KeyOf(key)), 1, cancellationToken)).Select(found => found.Item).FirstOrDefault();
 
-    /// <summary>Forgets an item; one that is not there is forgotten already.</summary>
+    /// <summary>Deletes an item. Succeeds if the item does not exist.</summary>
     public async Task<JsonNode?> DeleteAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var session = SessionOf(NamesOf(body.Member("namespace")), KeyOf(body.Text("key")));
@@ -63,7 +63,7 @@ internal sealed class StoreItems(PeerActors actors, TimeProvider time)
         return null;
     }
 
-    /// <summary>Items below a namespace: the best for a question, else the newest.</summary>
+    /// <summary>Returns the items under a namespace prefix, ordered by relevance if the request has a query, otherwise newest first.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (tag, (offset, limit)) = (TagOf(NamesOf(body.Member("namespace_prefix"))), ProtocolThreads.PageOf(body));
@@ -80,7 +80,7 @@ internal sealed class StoreItems(PeerActors actors, TimeProvider time)
         return new JsonObject { ["items"] = new JsonArray([.. items.Skip(offset).Take(limit)]) };
     }
 
-    /// <summary>The namespaces that have items.</summary>
+    /// <summary>Lists the namespaces that contain items.</summary>
     public async Task<JsonArray> NamespacesAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (prefix, suffix) = (NamesOf(body.Member("prefix")), NamesOf(body.Member("suffix")));
@@ -95,8 +95,8 @@ internal sealed class StoreItems(PeerActors actors, TimeProvider time)
         return [.. all.Skip(offset).Take(limit)];
     }
 
-    /// <summary>The names of a namespace.</summary>
-    /// <exception cref="ProtocolException">It is no list of texts.</exception>
+    /// <summary>Parses a namespace into its segments.</summary>
+    /// <exception cref="ProtocolException">The namespace is not an array of strings.</exception>
     private static IReadOnlyList<string> NamesOf(JsonElement? given) =>
         given switch
         {
@@ -105,10 +105,10 @@ internal sealed class StoreItems(PeerActors actors, TimeProvider time)
             [
                 .. names.EnumerateArray().Select(n => n.GetString()!),
             ],
-            _ => throw ProtocolException.Invalid("A namespace is a list of texts, as [\"users\",\"ada\"]."),
+            _ => throw ProtocolException.Invalid("A namespace must be an array of strings, for example [\"users\",\"ada\"]."),
         };
 
-    private static string KeyOf(string? key) => key is { Length: > 0 } ? key : throw ProtocolException.Invalid("An item has a 'key'.");
+    private static string KeyOf(string? key) => key is { Length: > 0 } ? key : throw ProtocolException.Invalid("The item's 'key' is required.");
 
     private static JsonArray ToJson(IReadOnlyList<string> names) => [.. names.Select(n => JsonValue.Create(n))];
 

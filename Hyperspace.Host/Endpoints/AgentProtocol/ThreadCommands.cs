@@ -6,12 +6,12 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>The commands that clients of the protocol's events send to a thread.</summary>
-/// <param name="threads">What threads say.</param>
-/// <param name="runs">Begins runs.</param>
+/// <summary>Handles the commands that clients of the Agent Protocol's event stream send to a thread.</summary>
+/// <param name="threads">The thread operations.</param>
+/// <param name="runs">The run operations.</param>
 internal sealed class ThreadCommands(ProtocolThreads threads, ProtocolRuns runs)
 {
-    /// <summary>Carries a command out. What is refused is answered too, with the protocol's error.</summary>
+    /// <summary>Executes a command. A rejected command returns the protocol's error response instead of throwing.</summary>
     public async Task<JsonNode?> AnswerAsync(string threadId, JsonElement command, CancellationToken cancellationToken)
     {
         var (id, method, parameters) = (command.Member("id"), command.Text("method"), command.Member("params") ?? default);
@@ -28,7 +28,7 @@ internal sealed class ThreadCommands(ProtocolThreads threads, ProtocolRuns runs)
             };
             return result is not null
                 ? Answer("success", new() { ["result"] = result })
-                : Refuse(WhyNot(method) is { } why ? ("not_supported", why) : ("unknown_command", $"There is no command '{method}'; run.start begins a run."));
+                : Refuse(WhyNot(method) is { } why ? ("not_supported", why) : ("unknown_command", $"Unknown command '{method}'. Use run.start to start a run."));
         }
         catch (Exception e) when (ProtocolException.Of(e) is { } refused)
         {
@@ -54,10 +54,10 @@ internal sealed class ThreadCommands(ProtocolThreads threads, ProtocolRuns runs)
     private static string? WhyNot(string? method) =>
         method switch
         {
-            "input.inject" => "A run takes no messages while it goes on; wait for its end, or begin another one with \"multitask_strategy\":\"interrupt\".",
-            "state.fork" => "A thread goes on from where it is; POST /threads/{id}/copy makes another one of it.",
+            "input.inject" => "An active run does not accept messages. Wait for it to end, or start another run with \"multitask_strategy\":\"interrupt\".",
+            "state.fork" => "Forking is not supported: a thread always continues from its latest state. Use POST /threads/{id}/copy to copy the thread.",
             "subscription.subscribe" or "subscription.unsubscribe" or "subscription.reconnect" =>
-                "POST /threads/{id}/stream with the 'channels' is a subscription.",
+                "Subscription commands are not supported. To subscribe, POST /threads/{id}/stream with a list of 'channels'.",
             _ => null,
         };
 
@@ -85,13 +85,13 @@ internal sealed class ThreadCommands(ProtocolThreads threads, ProtocolRuns runs)
         return await BeginAsync(threadId, run, cancellationToken);
     }
 
-    // One question at a time is open in a thread: that of its last run.
+    // Only a thread's last run can have a pending input request.
     private async Task<JsonObject> RespondAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
     {
         List<JsonElement> responses = parameters.Member("responses") is null ? [parameters] : [.. parameters.Member("responses").Items()];
         if (responses is not [var response] || parameters.Member("goto") is not null || parameters.Member("update") is not null)
         {
-            throw ProtocolException.Invalid("An answer is one 'response' to one question; 'update' and 'goto' are not known here.");
+            throw ProtocolException.Invalid("input.respond accepts exactly one 'response'. 'update' and 'goto' are not supported.");
         }
 
         var asked = response.Text("interrupt_id") ?? response.Text("interruptId");
@@ -107,7 +107,7 @@ internal sealed class ThreadCommands(ProtocolThreads threads, ProtocolRuns runs)
                 },
                 cancellationToken
             )
-            : throw ProtocolException.Invalid($"No agent waits for the answer to '{asked}' in this thread.");
+            : throw ProtocolException.Invalid($"This thread has no pending input request with the id '{asked}'.");
     }
 
     private async Task<JsonObject> BeginAsync(string threadId, JsonObject run, CancellationToken cancellationToken)
@@ -151,7 +151,7 @@ internal sealed class ThreadCommands(ProtocolThreads threads, ProtocolRuns runs)
 
     private async Task<JsonObject> TreeAsync(string threadId, CancellationToken cancellationToken)
     {
-        var last = await threads.LastRunAsync(threadId, cancellationToken) ?? throw ProtocolException.NotFound("Nothing has run in this thread yet.");
+        var last = await threads.LastRunAsync(threadId, cancellationToken) ?? throw ProtocolException.NotFound("This thread has no runs yet.");
         return new JsonObject
         {
             ["tree"] = new JsonObject

@@ -5,22 +5,22 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
 /// <summary>
-/// What happened in a thread, as the protocol's events tell it (its streaming/protocol.cddl, 0.0.13). That document writes names in camel case and
-/// LangGraph's clients read snake case, so that members of two words stand there twice. Pure.
+/// A thread event in the Agent Protocol's streaming format (streaming/protocol.cddl, 0.0.13). That specification uses camel case and LangGraph clients expect
+/// snake case, so multi-word properties are written in both forms.
 /// </summary>
-/// <param name="Method">What kind of event it is.</param>
-/// <param name="Data">What the kind has to say.</param>
-/// <param name="Id">Names it, whenever it is told again.</param>
-/// <param name="Seq">Its place among the thread's events; null: it is only told while it is news.</param>
-/// <param name="At">When it happened.</param>
+/// <param name="Method">The event type.</param>
+/// <param name="Data">The type-specific payload.</param>
+/// <param name="Id">The event id, which stays the same when the event is replayed.</param>
+/// <param name="Seq">The event's sequence number within the thread, or null for a live-only event that is never replayed.</param>
+/// <param name="At">The time of the event.</param>
 internal sealed record ThreadEvent(string Method, JsonObject Data, string Id, long? Seq, DateTimeOffset At)
 {
-    /// <summary>The name of the custom event that tells what a worker says meanwhile.</summary>
+    /// <summary>The name of the custom event that carries a worker's progress message.</summary>
     public const string Progress = "progress";
 
     private const string Custom = "custom";
 
-    /// <summary>As clients read it.</summary>
+    /// <summary>Converts the event to the JSON that clients expect.</summary>
     public JsonObject ToJson()
     {
         var json = new JsonObject
@@ -44,7 +44,7 @@ internal sealed record ThreadEvent(string Method, JsonObject Data, string Id, lo
         return json;
     }
 
-    /// <summary>Whether it comes over a channel.</summary>
+    /// <summary>Returns whether the event is delivered on the given channel.</summary>
     public bool IsOf(string channel) =>
         Method switch
         {
@@ -54,20 +54,20 @@ internal sealed record ThreadEvent(string Method, JsonObject Data, string Id, lo
         };
 }
 
-/// <summary>Which events a client wants. Pure.</summary>
-/// <param name="Channels">Their channels.</param>
-/// <param name="TakesRoot">Whether it wants what the thread's agent itself does; nothing is known here of agents below it.</param>
-/// <param name="Since">Only what came after the event of this place; null: all of the newest run.</param>
+/// <summary>A filter that selects the thread events that a client subscribed to.</summary>
+/// <param name="Channels">The channels to include.</param>
+/// <param name="TakesRoot">Whether to include events of the thread's root agent. This peer has no events for subagents.</param>
+/// <param name="Since">The sequence number after which events are included, or null to start with all events of the latest run.</param>
 internal sealed record EventFilter(IReadOnlyList<string> Channels, bool TakesRoot, long? Since)
 {
-    /// <summary>Reads the body of a request.</summary>
-    /// <exception cref="ProtocolException">It names no channel.</exception>
+    /// <summary>Parses a filter from a request body.</summary>
+    /// <exception cref="ProtocolException">The request specifies no channel.</exception>
     public static EventFilter Read(JsonElement body)
     {
         var channels = body.Member("channels").Items().Select(c => c.ToString()).ToList();
         var namespaces = body.Member("namespaces").Items().ToList();
         return channels.Count == 0
-            ? throw ProtocolException.Invalid("'channels' says what you want to hear of, as [\"messages\",\"values\",\"lifecycle\"].")
+            ? throw ProtocolException.Invalid("'channels' must list at least one channel, for example [\"messages\",\"values\",\"lifecycle\"].")
             : new EventFilter(
                 channels,
                 namespaces.Count == 0 || namespaces.Any(n => n is { ValueKind: JsonValueKind.Array } && n.GetArrayLength() == 0),
@@ -75,6 +75,6 @@ internal sealed record EventFilter(IReadOnlyList<string> Channels, bool TakesRoo
             );
     }
 
-    /// <summary>Whether the client wants an event.</summary>
+    /// <summary>Returns whether an event passes the filter.</summary>
     public bool Takes(ThreadEvent happened) => TakesRoot && !(happened.Seq <= Since) && Channels.Any(happened.IsOf);
 }

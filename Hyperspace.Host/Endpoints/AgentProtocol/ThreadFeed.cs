@@ -5,16 +5,16 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>What happens in threads, run after run, whichever way a run came.</summary>
-/// <param name="store">The threads.</param>
-/// <param name="threads">Their runs.</param>
-/// <param name="runs">What threads said before a run.</param>
+/// <summary>Streams a thread's events across consecutive runs, regardless of which API started each run.</summary>
+/// <param name="store">The thread store.</param>
+/// <param name="threads">The thread operations, which provide a thread's runs.</param>
+/// <param name="runs">The run operations, which provide a thread's state before a run.</param>
 /// <param name="tasks">The peer's tasks.</param>
-/// <param name="watch">Follows them.</param>
+/// <param name="watch">The watcher that reports task changes.</param>
 /// <param name="time">The clock.</param>
 internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, ProtocolRuns runs, AgentTasks tasks, TaskWatch watch, TimeProvider time)
 {
-    /// <summary>The news of a thread's runs, as a client gets them that waits for one.</summary>
+    /// <summary>Yields the events of a thread's runs in the same format as the stream of a single run.</summary>
     public async IAsyncEnumerable<(string Event, JsonNode Data)> NewsAsync(string threadId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var run in RunsAsync(threadId, null, cancellationToken))
@@ -26,7 +26,7 @@ internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, Pro
         }
     }
 
-    /// <summary>The events of a thread's runs that a client wants.</summary>
+    /// <summary>Yields the events of a thread's runs that match a filter.</summary>
     public async IAsyncEnumerable<ThreadEvent> EventsAsync(string threadId, EventFilter wanted, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var happened in EventsAsync(threadId, wanted.Since, cancellationToken))
@@ -67,7 +67,7 @@ internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, Pro
         }
     }
 
-    // The newest run, and each that begins after it; with a place also those that had events after that.
+    // Yields the latest run and every later run. With a sequence number, also yields earlier runs that have events after it.
     private async IAsyncEnumerable<TaskView> RunsAsync(string threadId, long? since, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         HashSet<TaskId>? told = null;

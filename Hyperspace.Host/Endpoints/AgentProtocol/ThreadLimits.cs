@@ -1,20 +1,20 @@
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>How much is kept of the threads of Agent Protocol clients.</summary>
+/// <summary>Storage limits for Agent Protocol threads.</summary>
 internal static class ThreadLimits
 {
-    /// <summary>Threads: beyond them the one that nothing has happened in for longest is forgotten.</summary>
+    /// <summary>The maximum number of stored threads. Above this limit, the least recently updated thread is evicted.</summary>
     public const int Threads = 1_000;
 
-    /// <summary>Largest file of a thread: its metadata, and what a client has written into its state. Runs are kept as tasks.</summary>
+    /// <summary>The maximum size of a thread's file in bytes, covering its metadata and client-written state. Runs are stored separately as tasks.</summary>
     public const int ThreadBytes = 256 * 1024;
 
-    /// <summary>Runs of a thread that its state is made of: its newest.</summary>
+    /// <summary>The maximum number of recent runs that a thread's state is computed from.</summary>
     public const int Runs = 200;
 
-    /// <summary>Deleted runs that are remembered, so that they are not shown; as many as tasks are remembered.</summary>
+    /// <summary>The maximum number of deleted run ids that are retained to keep those runs hidden. Equal to the number of retained tasks.</summary>
     public const int DeletedRuns = 10_000;
 
-    /// <summary>Own notes that a search for items of the store without a question looks through: the newest.</summary>
+    /// <summary>The maximum number of this peer's newest notes that a store search without a query scans.</summary>
     public const int StoreNotes = 10_000;
 }

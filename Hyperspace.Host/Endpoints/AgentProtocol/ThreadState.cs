@@ -8,20 +8,20 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>What a thread says after a run: its messages, and the data that its runs gave. Pure.</summary>
-/// <param name="Messages">The conversation.</param>
-/// <param name="Values">The data.</param>
+/// <summary>The immutable state of a thread, consisting of its messages and the data that its runs returned.</summary>
+/// <param name="Messages">The messages of the conversation.</param>
+/// <param name="Values">The data values by name, each as JSON text.</param>
 internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, ImmutableDictionary<string, string> Values)
 {
     private const string MessagesName = "messages";
 
-    /// <summary>Of a thread in which nothing was said.</summary>
+    /// <summary>The state of a thread that has no messages or values.</summary>
     public static ThreadState Empty { get; } = new([], ImmutableDictionary.Create<string, string>(StringComparer.Ordinal));
 
-    /// <summary>The state once a run was asked for.</summary>
+    /// <summary>Returns the state with a run's input messages appended.</summary>
     public ThreadState Asked(TaskView run) => this with { Messages = Messages.AddRange(AskedBy(run)) };
 
-    /// <summary>The state after a run; one that did not complete changes nothing.</summary>
+    /// <summary>Returns the state after a run. A run that did not complete leaves the state unchanged.</summary>
     public ThreadState After(TaskView run) =>
         run.Status == WorkStatus.Completed
             ? Asked(run) is var asked && AnswerOf(run) is { } answer
@@ -29,7 +29,7 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
                 : asked
             : this;
 
-    /// <summary>The state with what a client says of it: messages of a known id are replaced, and so are values of a known name.</summary>
+    /// <summary>Merges messages and values into the state, replacing messages with the same id and values with the same name.</summary>
     public ThreadState With(IEnumerable<ChatMessage> messages, JsonObject? values)
     {
         var (all, data) = (Messages, Values);
@@ -47,7 +47,7 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
         return new ThreadState(all, data);
     }
 
-    /// <summary>As clients read it: the data, with the messages among it.</summary>
+    /// <summary>Converts the state to the JSON that clients expect, an object with the values and a "messages" property.</summary>
     public JsonObject ToJson()
     {
         var json = new JsonObject();
@@ -60,7 +60,7 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
         return json;
     }
 
-    /// <summary>What a run answered; null before it has completed.</summary>
+    /// <summary>Returns a run's reply as an assistant message, or null if the run has not completed.</summary>
     public static ChatMessage? AnswerOf(TaskView run)
     {
         if (run.Status != WorkStatus.Completed || run.Output is null)
@@ -78,7 +78,7 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
         return new ChatMessage(run.Id.Value, "assistant", text);
     }
 
-    /// <summary>The data that a run gave; null: none.</summary>
+    /// <summary>Returns the structured data that a run produced, or null if there is none.</summary>
     public static JsonObject? DataOf(TaskView run) =>
         run.Output is null || AgentTask.QuestionOf(run) is not null
             ? null
@@ -93,7 +93,7 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
     {
         if (AgentTask.MessageOf(run)?["parts"] is not JsonArray parts)
         {
-            // A long message is kept as the task's input only, after what was said before.
+            // A long message is stored only in the task's input, where it follows the earlier messages.
             var text = StrictJson.ParseNode(run.Request.Input) switch
             {
                 JsonValue input => input.ToString(),

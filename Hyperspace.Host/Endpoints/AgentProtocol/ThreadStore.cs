@@ -6,14 +6,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>What is kept of a thread. What its runs said is read from their tasks.</summary>
-/// <param name="Id">A UUID; A2A has it as the id of a conversation.</param>
-/// <param name="CreatedAt">When it was created.</param>
-/// <param name="UpdatedAt">When something last happened in it.</param>
-/// <param name="Metadata">The client's own.</param>
-/// <param name="WrittenAt">When a client last wrote its state: runs that ended before are in that.</param>
-/// <param name="Messages">Its messages then.</param>
-/// <param name="Values">Its data then.</param>
+/// <summary>The persisted data of a thread. The messages of its runs are read from their tasks.</summary>
+/// <param name="Id">The thread's UUID, which is also its A2A context id.</param>
+/// <param name="CreatedAt">The time when the thread was created.</param>
+/// <param name="UpdatedAt">The time when the thread was last updated.</param>
+/// <param name="Metadata">The client-defined metadata.</param>
+/// <param name="WrittenAt">The time when a client last wrote the thread's state. That state includes all runs that ended earlier.</param>
+/// <param name="Messages">The thread's messages as of the last client write.</param>
+/// <param name="Values">The thread's values as of the last client write.</param>
 internal sealed record StoredThread(
     string Id,
     DateTimeOffset CreatedAt,
@@ -24,11 +24,11 @@ internal sealed record StoredThread(
     IReadOnlyDictionary<string, string> Values
 )
 {
-    /// <summary>The state that a client wrote.</summary>
+    /// <summary>The thread's state as of the last client write.</summary>
     public ThreadState State => new([.. Messages], ThreadState.Empty.Values.AddRange(Values));
 }
 
-/// <summary>The threads of a data directory, a file each.</summary>
+/// <summary>Stores Agent Protocol threads in the data directory, one file per thread.</summary>
 internal sealed partial class ThreadStore
 {
     private const string Extension = ".json";
@@ -40,7 +40,7 @@ internal sealed partial class ThreadStore
     private readonly Dictionary<string, StoredThread> _threads;
     private readonly List<string> _deletedRuns;
 
-    /// <summary>Reads the threads of a data directory.</summary>
+    /// <summary>Loads the threads from the data directory.</summary>
     public ThreadStore(PeerOptions options, TimeProvider time, ILogger<ThreadStore> log)
     {
         (_time, _log) = (time, log);
@@ -54,7 +54,7 @@ internal sealed partial class ThreadStore
         _deletedRuns = File.Exists(_deletedFile) ? [.. File.ReadAllLines(_deletedFile)] : [];
     }
 
-    /// <summary>All threads, the ones that something happened in last first.</summary>
+    /// <summary>All threads, most recently updated first.</summary>
     public IReadOnlyList<StoredThread> All
     {
         get
@@ -66,7 +66,7 @@ internal sealed partial class ThreadStore
         }
     }
 
-    /// <summary>A thread; null when there is none of that id.</summary>
+    /// <summary>Returns the thread with the given id, or null if it does not exist.</summary>
     public StoredThread? Find(string id)
     {
         lock (_gate)
@@ -76,29 +76,29 @@ internal sealed partial class ThreadStore
     }
 
     /// <summary>Creates a thread.</summary>
-    /// <param name="id">A UUID; null: a new one.</param>
-    /// <param name="metadata">The client's own.</param>
-    /// <param name="state">Its initial state.</param>
-    /// <exception cref="ProtocolException">The id is none, or in use; or it is too large.</exception>
+    /// <param name="id">The thread's UUID, or null to generate one.</param>
+    /// <param name="metadata">The client-defined metadata.</param>
+    /// <param name="state">The thread's initial state.</param>
+    /// <exception cref="ProtocolException">The id is invalid or already in use, or the thread is too large.</exception>
     public StoredThread Create(string? id, JsonObject metadata, ThreadState state)
     {
         var now = _time.GetUtcNow();
         if (id is not null && !Guid.TryParseExact(id, "D", out _))
         {
-            throw ProtocolException.Invalid($"'{id}' is no id of a thread; give a UUID, or none.");
+            throw ProtocolException.Invalid($"Invalid thread id '{id}': expected a UUID. Omit the id to generate one.");
         }
 
         lock (_gate)
         {
             id = (id ?? Guid.CreateVersion7().ToString()).ToLowerInvariant();
             return _threads.ContainsKey(id)
-                ? throw ProtocolException.Conflict($"There is a thread '{id}' already; \"if_exists\":\"do_nothing\" gives it.")
+                ? throw ProtocolException.Conflict($"Thread '{id}' already exists. Pass \"if_exists\":\"do_nothing\" to get the existing thread.")
                 : Save(new StoredThread(id, now, now, metadata, now, state.Messages, state.Values));
         }
     }
 
-    /// <summary>Changes a thread; the time is noted.</summary>
-    /// <exception cref="ProtocolException">There is none of that id, or it becomes too large.</exception>
+    /// <summary>Applies a change to a thread and sets its update time.</summary>
+    /// <exception cref="ProtocolException">The thread does not exist, or the change makes it too large.</exception>
     public StoredThread Change(string id, Func<StoredThread, DateTimeOffset, StoredThread> change)
     {
         lock (_gate)
@@ -108,7 +108,7 @@ internal sealed partial class ThreadStore
         }
     }
 
-    /// <summary>Forgets a thread.</summary>
+    /// <summary>Deletes a thread.</summary>
     public void Remove(string id)
     {
         lock (_gate)
@@ -120,7 +120,7 @@ internal sealed partial class ThreadStore
         }
     }
 
-    /// <summary>Shows a run no more.</summary>
+    /// <summary>Marks a run as deleted so that clients no longer see it.</summary>
     public void HideRun(string runId)
     {
         lock (_gate)
@@ -131,7 +131,7 @@ internal sealed partial class ThreadStore
         }
     }
 
-    /// <summary>Whether a run was deleted.</summary>
+    /// <summary>Returns whether a run was deleted.</summary>
     public bool IsHidden(string runId)
     {
         lock (_gate)
@@ -140,9 +140,9 @@ internal sealed partial class ThreadStore
         }
     }
 
-    /// <summary>That there is no such thread.</summary>
+    /// <summary>Creates the error for a thread that does not exist.</summary>
     public static ProtocolException Missing(string id) =>
-        ProtocolException.NotFound($"There is no thread '{id}'; POST /threads creates one, or send \"if_not_exists\":\"create\" with the run.");
+        ProtocolException.NotFound($"Thread '{id}' not found. Create it with POST /threads, or pass \"if_not_exists\":\"create\" with the run.");
 
     private StoredThread? Read(string file)
     {
@@ -162,7 +162,7 @@ internal sealed partial class ThreadStore
         var bytes = JsonSerializer.SerializeToUtf8Bytes(thread);
         if (bytes.Length > ThreadLimits.ThreadBytes)
         {
-            throw ProtocolException.Invalid($"What is written into a thread has at most {ThreadLimits.ThreadBytes} bytes; put the rest into the store.");
+            throw ProtocolException.Invalid($"The thread's data is {bytes.Length} bytes; the maximum is {ThreadLimits.ThreadBytes}. Put large data in the store instead.");
         }
 
         PrivateFiles.Write(FileOf(thread.Id), bytes);
@@ -179,6 +179,6 @@ internal sealed partial class ThreadStore
 
     private string FileOf(string id) => Path.Combine(_folder, id + Extension);
 
-    [LoggerMessage(LogLevel.Warning, "The thread in {File} is passed over, as it can't be read: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "Skipping unreadable thread file {File}: {Reason}")]
     private partial void LogUnreadable(string file, string reason);
 }

@@ -9,19 +9,24 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Host.Endpoints.Dashboard;
 
 /// <summary>
-/// The dashboard at <c>/</c>. Its files hold no secrets and are given to every browser of this machine; what they show comes over <c>/ws</c>, which takes a
-/// session of <see cref="DashboardAccess"/> from this very origin in place of the token.
+/// Serves the dashboard at <c>/</c>. The static files contain no secrets and are served to any local browser. The data comes from <c>/ws</c>, which accepts a
+/// same-origin <see cref="DashboardAccess"/> session instead of the API token.
 /// </summary>
 internal static class DashboardEndpoint
 {
-    /// <summary>What its WebSocket speaks; the page's key is named beside it, since a browser sets no other headers there.</summary>
+    /// <summary>
+    /// The dashboard's WebSocket subprotocol. The page key is sent as a second subprotocol, because browsers cannot set other headers on a WebSocket.
+    /// </summary>
     public const string Protocol = "hyperspace";
 
     private const string Entry = "/dashboard/session";
     private const int MaxCode = 128;
     private static readonly TimeSpan Immutable = TimeSpan.FromDays(365);
 
-    /// <summary>Registers who may look at it. Sessions end with the process: an open page shows its own to whoever has the port next.</summary>
+    /// <summary>
+    /// Registers dashboard authentication. Sessions are valid only until the process exits, because an open page sends its credentials to the next process that
+    /// listens on the port.
+    /// </summary>
     public static IServiceCollection AddDashboard(this IServiceCollection services) =>
         services.AddSingleton(s => new DashboardAccess(
             System.Security.Cryptography.RandomNumberGenerator.GetBytes(DashboardAccess.SecretBytes),
@@ -37,11 +42,13 @@ internal static class DashboardEndpoint
         app.MapPost(Entry, EnterAsync);
     }
 
-    /// <summary>Whether a request is for what needs no token: the pages, their files, and the exchange of a code.</summary>
+    /// <summary>Returns whether a request is allowed without the token. This applies to the pages, their assets and the login code exchange.</summary>
     public static bool IsOpen(HttpRequest request) =>
         request.Path == "/" || request.Path.StartsWithSegments("/assets") || (request.Path == Entry && IsOwnOrigin(request));
 
-    /// <summary>Until when a page of this origin may use the WebSocket; null when this is no request of one that was let in.</summary>
+    /// <summary>
+    /// Returns the session expiry time for a same-origin dashboard WebSocket request, or null if the request is not one or has no valid session.
+    /// </summary>
     public static DateTimeOffset? SocketEnd(HttpContext context)
     {
         if (context.Request.Path != "/ws" || !context.WebSockets.IsWebSocketRequest || !IsOwnOrigin(context.Request))
@@ -54,10 +61,10 @@ internal static class DashboardEndpoint
         return context.WebSockets.WebSocketRequestedProtocols is [Protocol, var key] && access.Opens(cookie, key) ? access.EndOf(cookie) : null;
     }
 
-    // Other ports of this machine are the same site to a browser, but no origin of ours.
+    // Browsers treat other ports on this machine as the same site, but they are different origins.
     private static bool IsOwnOrigin(HttpRequest request) => request.Headers.Origin.ToString() == $"{request.Scheme}://{request.Host}";
 
-    // Cookies of a host are those of all its ports, so each peer has a name of its own.
+    // Cookies are shared across all ports of a host, so each peer uses its own cookie name.
     private static string CookieName(HttpRequest request) => string.Create(CultureInfo.InvariantCulture, $"hyperspace-{request.Host.Port ?? 80}");
 
     private static string? CookieOf(HttpRequest request) => request.Cookies[CookieName(request)];

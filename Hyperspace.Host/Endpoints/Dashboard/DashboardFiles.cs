@@ -2,15 +2,17 @@ using System.Collections.Frozen;
 
 namespace Hyperspace.Host.Endpoints.Dashboard;
 
-/// <summary>A file of the dashboard.</summary>
-/// <param name="Type">Its media type.</param>
-/// <param name="Bytes">Its content.</param>
+/// <summary>A static file of the dashboard.</summary>
+/// <param name="Type">The file's media type.</param>
+/// <param name="Bytes">The file's content.</param>
 internal sealed record DashboardFile(string Type, byte[] Bytes);
 
-/// <summary>The built page, which is part of this program: made of the folder <c>dashboard</c> by <c>dotnet fsi build.fsx -- dashboard</c>.</summary>
+/// <summary>
+/// The dashboard's static files, embedded in this assembly. They are built from the <c>dashboard</c> folder by <c>dotnet fsi build.fsx -- dashboard</c>.
+/// </summary>
 internal static class DashboardFiles
 {
-    /// <summary>What begins the names of these resources.</summary>
+    /// <summary>The name prefix of the dashboard's embedded resources.</summary>
     private const string Prefix = "dashboard/";
 
     private static readonly FrozenDictionary<string, DashboardFile> Files = typeof(DashboardFiles)
@@ -19,13 +21,13 @@ internal static class DashboardFiles
         .Where(file => file.Path.StartsWith(Prefix, StringComparison.Ordinal))
         .ToFrozenDictionary(file => "/" + file.Path[Prefix.Length..], file => new DashboardFile(TypeOf(file.Path), Read(file.Resource)));
 
-    /// <summary>The page for a browser that was let in.</summary>
+    /// <summary>The page for an authenticated browser.</summary>
     public static DashboardFile Page => Files["/index.html"];
 
-    /// <summary>The page for any other.</summary>
+    /// <summary>The page for an unauthenticated browser.</summary>
     public static DashboardFile Locked => Files["/locked.html"];
 
-    /// <summary>What the pages load, by its path, which is another one when its content is.</summary>
+    /// <summary>Returns the asset at a path, or null if there is none. An asset's path changes whenever its content changes.</summary>
     public static DashboardFile? Find(string path) => path.StartsWith("/assets/", StringComparison.Ordinal) ? Files.GetValueOrDefault(path) : null;
 
     private static byte[] Read(string resource)
@@ -43,6 +45,6 @@ internal static class DashboardFiles
             ".js" => "text/javascript; charset=utf-8",
             ".css" => "text/css; charset=utf-8",
             ".svg" => "image/svg+xml",
-            var other => throw new InvalidOperationException($"The dashboard has no files that end with '{other}'."),
+            var other => throw new InvalidOperationException($"Unsupported dashboard file extension '{other}'."),
         };
 }

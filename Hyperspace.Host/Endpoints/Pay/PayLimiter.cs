@@ -4,9 +4,9 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Endpoints.Pay;
 
-/// <summary>How many requests one address may make a second, and how many all may have open at once; none waits for its turn.</summary>
-/// <param name="perSecond">For one address (of IPv6: one /64); ten seconds' worth at once.</param>
-/// <param name="atOnce">For all.</param>
+/// <summary>Limits the request rate per IP address and the total number of concurrent requests. Requests over a limit are rejected, not queued.</summary>
+/// <param name="perSecond">The requests per second allowed for each IP address (each /64 for IPv6). The burst size is ten times this value.</param>
+/// <param name="atOnce">The maximum number of concurrent requests from all addresses.</param>
 internal sealed class PayLimiter(int perSecond, int atOnce) : IAsyncDisposable
 {
     private readonly ConcurrencyLimiter _all = new(new ConcurrencyLimiterOptions { PermitLimit = atOnce, QueueLimit = 0 });
@@ -21,7 +21,7 @@ internal sealed class PayLimiter(int perSecond, int atOnce) : IAsyncDisposable
         })
     );
 
-    /// <summary>Lets a request in, until the lease is disposed of, or not.</summary>
+    /// <summary>Tries to admit a request. An acquired lease holds a concurrency slot until it is disposed.</summary>
     public RateLimitLease Admit(IPAddress? from)
     {
         var each = _each.AttemptAcquire(from ?? IPAddress.None);

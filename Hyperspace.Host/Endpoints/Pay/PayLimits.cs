@@ -1,23 +1,23 @@
 namespace Hyperspace.Host.Endpoints.Pay;
 
-/// <summary>What strangers may ask of the listener that sells tools over HTTP. How many requests one address may make a second is an option.</summary>
+/// <summary>Limits for untrusted clients of the listener that sells tools over HTTP. The request rate per address is configured separately.</summary>
 internal static class PayLimits
 {
-    /// <summary>Largest body of a request: it is read whole before anything is paid.</summary>
+    /// <summary>The maximum size of a request body, in bytes. The body is fully read before any payment is made.</summary>
     public const int RequestBytes = 1024 * 1024;
 
-    /// <summary>Most of all headers of a request: payments travel in them.</summary>
+    /// <summary>The maximum total size of a request's headers, in bytes. Payments are sent in headers.</summary>
     public const int HeaderBytes = 32 * 1024;
 
-    /// <summary>Connections at once.</summary>
+    /// <summary>The maximum number of concurrent connections.</summary>
     public const int Connections = 4096;
 
-    /// <summary>Requests that are served at once; further ones are refused, and told to come again.</summary>
+    /// <summary>The maximum number of concurrent requests. Further requests are rejected with a Retry-After header.</summary>
     public const int ConcurrentRequests = 2048;
 
-    /// <summary>How long a request may take, with its payment and its tool.</summary>
+    /// <summary>The maximum duration of a request, including the payment and the tool call.</summary>
     public static readonly TimeSpan ServeTime = TimeSpan.FromMinutes(2);
 
-    /// <summary>How long a stream may take.</summary>
+    /// <summary>The maximum duration of a streamed response.</summary>
     public static readonly TimeSpan StreamTime = TimeSpan.FromMinutes(10);
 }

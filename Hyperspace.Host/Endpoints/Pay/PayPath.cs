@@ -2,12 +2,12 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Hyperspace.Host.Endpoints.Pay;
 
-/// <summary>What a URL below <c>/pay/</c> asks for.</summary>
+/// <summary>Parses URL paths under <c>/pay/</c>.</summary>
 internal static class PayPath
 {
     private const string Prefix = "/pay/";
 
-    /// <summary>The tool's name of <c>/pay/{name}</c> or <c>/pay/{peerId}/{name}</c>.</summary>
+    /// <summary>Extracts the tool name from <c>/pay/{name}</c> or <c>/pay/{peerId}/{name}</c>.</summary>
     public static bool TryTool(string? path, [NotNullWhen(true)] out string? tool)
     {
         tool = path is not null && path.StartsWith(Prefix, StringComparison.Ordinal) ? path[(path.LastIndexOf('/') + 1)..] : null;

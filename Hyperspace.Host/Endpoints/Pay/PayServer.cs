@@ -19,8 +19,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.Pay;
 
 /// <summary>
-/// Sells priced tools to anyone at <c>/pay/{toolId}</c>, on a listener of its own: no token opens it, and whoever holds it up
-/// holds up nothing else. Sizes, times, connections and rates are bounded, the last per address.
+/// Sells priced tools to any HTTP client at <c>/pay/{toolId}</c>. The server needs no token and has its own listener, so overloading it does not block the
+/// local API. It limits request sizes, durations, connections and the request rate per address.
 /// </summary>
 internal sealed class PayServer : IAsyncDisposable
 {
@@ -29,17 +29,17 @@ internal sealed class PayServer : IAsyncDisposable
 
     private PayServer(WebApplication app, PayLimiter limiter) => (_app, _limiter) = (app, limiter);
 
-    /// <summary>Where it is served.</summary>
+    /// <summary>The URL that the server listens on.</summary>
     public Uri Url => new(_app.Urls.First());
 
-    /// <summary>Takes the address before anything else starts, so that one in use is told at once.</summary>
+    /// <summary>Binds the listen address. Call this method before starting anything else, so that an address conflict is reported immediately.</summary>
     public static Socket Bind(PeerOptions options)
     {
         var listen = options.Pay!.Listen;
         if (options.Chains.Count == 0)
         {
             throw CommandException.Usage(
-                "--pay-listen sells tools for a token of a chain, and no chain is set up; describe one with --chains FILE, or leave --pay-listen out."
+                "--pay-listen requires a chain for token payments, but no chain is configured. Configure one with --chains FILE, or remove --pay-listen."
             );
         }
 
@@ -53,12 +53,12 @@ internal sealed class PayServer : IAsyncDisposable
         {
             socket.Dispose();
             throw new CommandException(
-                $"The address {listen} to sell tools at cannot be used ({e.Message}); name another with --pay-listen, or port 0 for a free one."
+                $"Cannot listen on {listen} to sell tools ({e.Message}). Pass another address with --pay-listen, or port 0 for a free port."
             );
         }
     }
 
-    /// <summary>Serves on a bound socket.</summary>
+    /// <summary>Starts the server on a socket that is already bound.</summary>
     public static async Task<PayServer> StartAsync(
         Socket socket,
         PayOptions options,
@@ -98,7 +98,7 @@ internal sealed class PayServer : IAsyncDisposable
         await _limiter.DisposeAsync();
     }
 
-    // Pages of any origin may buy: nothing here depends on who a browser is signed in as.
+    // Pages from any origin can buy tools, because this server does not use a browser's login state.
     private static void AllowPages(CorsPolicyBuilder cors) =>
         cors.AllowAnyOrigin()
             .AllowAnyHeader()
@@ -124,20 +124,20 @@ internal sealed class PayServer : IAsyncDisposable
         if (!admitted.IsAcquired)
         {
             context.Response.Headers.RetryAfter = "1";
-            await RefuseAsync(context, HttpStatusCode.TooManyRequests, "Too many requests from this address, or at once; try again in a second.");
+            await RefuseAsync(context, HttpStatusCode.TooManyRequests, "Too many requests from this address, or the server is at capacity. Retry in one second.");
             return;
         }
 
         if (!PayPath.TryTool(context.Request.Path.Value, out var tool))
         {
-            await RefuseAsync(context, HttpStatusCode.NotFound, "Tools are sold at /pay/{toolId}.");
+            await RefuseAsync(context, HttpStatusCode.NotFound, "Not found. Tools are available at /pay/{toolId}.");
             return;
         }
 
         if (!HttpMethods.IsPost(context.Request.Method) && !HttpMethods.IsGet(context.Request.Method))
         {
             context.Response.Headers.Allow = "GET, POST";
-            await RefuseAsync(context, HttpStatusCode.MethodNotAllowed, "POST the tool's parameters as JSON, or GET with them in the query.");
+            await RefuseAsync(context, HttpStatusCode.MethodNotAllowed, "Method not allowed. POST the tool's parameters as JSON, or GET with the parameters in the query string.");
             return;
         }
 
@@ -162,12 +162,12 @@ internal sealed class PayServer : IAsyncDisposable
             await RefuseAsync(
                 context,
                 HttpStatusCode.GatewayTimeout,
-                "The tool still runs; send the same request with the same credential again. It is not charged again."
+                "The request timed out, but the tool is still running. Resend the same request with the same credential. You will not be charged again."
             );
         }
         catch (OperationCanceledException)
         {
-            // The client went away; what it paid for goes on.
+            // The client disconnected. The paid call keeps running.
         }
     }
 
@@ -177,14 +177,14 @@ internal sealed class PayServer : IAsyncDisposable
         var (body, refused) = await RequestBody.ReadAsync(context.Request, PayLimits.RequestBytes, cancellationToken);
         if (body is null)
         {
-            await RefuseAsync(context, refused, $"A request has at most {PayLimits.RequestBytes} bytes, and comes without long breaks.");
+            await RefuseAsync(context, refused, $"The request body exceeds {PayLimits.RequestBytes} bytes or timed out.");
             return null;
         }
 
         var isGet = HttpMethods.IsGet(context.Request.Method);
         if (!Utf8.IsValid(body.GetBuffer().AsSpan(0, (int)body.Length)) || !Utf8.IsValid(HttpUtility.UrlDecodeToBytes(context.Request.QueryString.Value)))
         {
-            await RefuseAsync(context, HttpStatusCode.BadRequest, "The body is JSON in UTF-8, and so is what the query escapes.");
+            await RefuseAsync(context, HttpStatusCode.BadRequest, "The request body or query string is not valid UTF-8.");
             return null;
         }
 
@@ -225,7 +225,7 @@ internal sealed class PayServer : IAsyncDisposable
             return;
         }
 
-        // The headers leave at once: the first token may wait for a voucher.
+        // Flush the headers immediately, because the first token may have to wait for a voucher.
         await context.Response.Body.FlushAsync(cancellationToken);
         await foreach (var piece in pieces.WithCancellation(cancellationToken))
         {

@@ -16,8 +16,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
-/// Where other actor systems reach this peer over Akka.Remote. It is an actor system of its own, whose only actor serves the local API: whoever gets in
-/// finds none of the peer's actors.
+/// Accepts connections from other actor systems over Akka.Remote. It runs a separate actor system whose only actor serves the local API, so remote clients
+/// cannot reach the peer's own actors.
 /// </summary>
 internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider services, ILoggerFactory loggers) : BackgroundService
 {
@@ -26,15 +26,15 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
     private readonly ILogger _logger = loggers.CreateLogger<RemoteAccess>();
     private readonly RemoteClients _clients = new(options.DataDirectory);
 
-    // The certificates of the connections that may be open, with their names.
+    // Maps the certificates of clients that may still be connected to their names.
     private readonly ConcurrentDictionary<string, string> _letIn = new(StringComparer.Ordinal);
     private ActorSystem? _system;
     private string? _trouble;
 
-    /// <summary>The address of the actor that serves; null: nobody is served.</summary>
+    /// <summary>The address of the actor that serves remote requests, or null if remoting is disabled.</summary>
     public string? Address { get; private set; }
 
-    /// <summary>The actor system that serves now, for tests.</summary>
+    /// <summary>The current remoting actor system. Used by tests.</summary>
     internal ActorSystem? System => _system;
 
     /// <inheritdoc/>
@@ -45,7 +45,7 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
             return;
         }
 
-        // A port that was free stays the same when connections are cut.
+        // Remember the assigned port, so that it stays the same when the actor system restarts to drop connections.
         var port = Open(endpoint);
         Address = $"akka.ssl.tcp://{SystemName}@{endpoint.Host}:{port}/user/{RemoteApiActor.Name}";
         options = options with { Remote = endpoint with { Port = port } };
@@ -60,7 +60,7 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         await CloseAsync();
     }
 
-    /// <summary>Ends the connections of clients that are allowed no longer: the others connect again by themselves.</summary>
+    /// <summary>Polls for revoked clients and closes all connections when one is found. Clients that are still allowed reconnect automatically.</summary>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(Look);
@@ -76,7 +76,7 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
                     await CloseAsync();
                 }
 
-                // Akka ends it when a connection back to a client fails in its handshake.
+                // Akka terminates the system when the handshake of a connection back to a client fails.
                 if (_system is null or { WhenTerminated.IsCompleted: true })
                 {
                     Open(options.Remote!);
@@ -86,7 +86,7 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
             }
             catch (CommandException e)
             {
-                // A file that can't be read lets nobody in, and a port that was taken is tried again.
+                // An unreadable clients file rejects all clients. A port that is in use is retried on the next tick.
                 if (_trouble != e.Message)
                 {
                     LogTrouble(_trouble = e.Message);
@@ -142,7 +142,8 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         catch (Exception e) when (e is not CommandException)
         {
             throw new CommandException(
-                $"Actor systems can't be served at {endpoint.Host}:{endpoint.Port}: {e.GetBaseException().Message} Name another address with --akka-listen."
+                $"Cannot listen for remote actor systems on {endpoint.Host}:{endpoint.Port}: {e.GetBaseException().Message} Pass another address "
+                    + $"with --akka-listen."
             );
         }
 
@@ -181,19 +182,19 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         }
     }
 
-    [LoggerMessage(EventId = 4011, Level = LogLevel.Information, Message = "Other actor systems reach this peer at {Address}")]
+    [LoggerMessage(EventId = 4011, Level = LogLevel.Information, Message = "Listening for remote actor systems at {Address}")]
     private partial void LogListening(string address);
 
     [LoggerMessage(
         EventId = 4013,
         Level = LogLevel.Warning,
-        Message = "An actor system was not let in; its certificate is {Subject}, with a key that is not allowed"
+        Message = "Rejected a remote actor system: the key of certificate {Subject} is not allowed"
     )]
     private partial void LogRefused(string subject);
 
-    [LoggerMessage(EventId = 4014, Level = LogLevel.Warning, Message = "Other actor systems: {Reason}")]
+    [LoggerMessage(EventId = 4014, Level = LogLevel.Warning, Message = "Remote access error: {Reason}")]
     private partial void LogTrouble(string reason);
 
-    [LoggerMessage(EventId = 4012, Level = LogLevel.Information, Message = "No longer served: {Names}; connections are made anew")]
+    [LoggerMessage(EventId = 4012, Level = LogLevel.Information, Message = "Access revoked for {Names}. Resetting all remote connections")]
     private partial void LogWithdrawn(string names);
 }

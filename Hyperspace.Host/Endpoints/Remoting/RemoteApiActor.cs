@@ -12,13 +12,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Endpoints.Remoting;
 
-/// <summary>Serves the requests of other actor systems as the local API does, each with its answer or a <see cref="RequestRefused"/>.</summary>
+/// <summary>
+/// Serves requests from other actor systems through the local API's methods. Each request gets its response or a <see cref="RequestRefused"/>.
+/// </summary>
 internal sealed partial class RemoteApiActor : HandlerActor
 {
-    /// <summary>Its name: others find it at <c>/user/peer</c>.</summary>
+    /// <summary>The actor's name. Remote clients address the actor as <c>/user/peer</c>.</summary>
     public const string Name = "peer";
 
-    /// <summary>Requests that are served at once.</summary>
+    /// <summary>The maximum number of concurrent requests.</summary>
     public const int MaxRunning = 1024;
 
     private readonly Dictionary<MessageDescriptor, (ApiMethod Method, MessageDescriptor Answer)> _methods;
@@ -50,14 +52,14 @@ internal sealed partial class RemoteApiActor : HandlerActor
     {
         if (!_health.HasStarted)
         {
-            Sender.Tell(new RequestRefused { Code = ErrorCodes.PeerUnreachable, Message = "The peer is starting; try again in a moment." });
+            Sender.Tell(new RequestRefused { Code = ErrorCodes.PeerUnreachable, Message = "The peer is still starting. Try again shortly." });
             return;
         }
 
         if (_running >= MaxRunning)
         {
             Sender.Tell(
-                new RequestRefused { Code = ErrorCodes.RateLimited, Message = $"The peer serves {MaxRunning} requests already; ask again in a moment." }
+                new RequestRefused { Code = ErrorCodes.RateLimited, Message = $"Too many concurrent requests; the maximum is {MaxRunning}. Try again shortly." }
             );
             return;
         }
@@ -80,7 +82,7 @@ internal sealed partial class RemoteApiActor : HandlerActor
             return new RequestRefused
             {
                 Code = ErrorCodes.InvalidParams,
-                Message = $"A field of {request.Descriptor.Name} that must be JSON is not: {e.Message}",
+                Message = $"A JSON field of {request.Descriptor.Name} contains invalid JSON: {e.Message}",
             };
         }
         catch (JsonRpcException e)
@@ -89,13 +91,13 @@ internal sealed partial class RemoteApiActor : HandlerActor
         }
         catch (Exception e)
         {
-            // A defect is logged whole and told without its inside.
+            // Log the full exception, but return no internal details to the client.
             LogDefect(e, request.Descriptor.Name);
-            return new RequestRefused { Code = ErrorCodes.Internal, Message = "The peer failed on this request; its log says more." };
+            return new RequestRefused { Code = ErrorCodes.Internal, Message = "Internal error. See the peer's log for details." };
         }
     }
 
-    [LoggerMessage(EventId = 4010, Level = LogLevel.Error, Message = "The request {Name} of another actor system failed")]
+    [LoggerMessage(EventId = 4010, Level = LogLevel.Error, Message = "Unhandled exception in remote request {Name}")]
     private partial void LogDefect(Exception e, string name);
 
     private sealed record Served(IActorRef To, IMessage Answer);

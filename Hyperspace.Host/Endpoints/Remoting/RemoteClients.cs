@@ -7,21 +7,21 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
-/// Which actor systems may ask a peer: each has a certificate of its own, by which the peer knows it, and knows the peer by the peer's. Names, authorities and
-/// dates are not looked at.
+/// The allowlist of actor systems that can call a peer. Each client and the peer authenticate each other by pinned certificates. Subject names, issuers and
+/// validity dates are not checked.
 /// </summary>
 internal sealed class RemoteClients(string dataDirectory)
 {
-    /// <summary>The peer's certificate with its key.</summary>
+    /// <summary>The name of the file that holds the peer's certificate and private key.</summary>
     public const string CertificateFile = "akka.pfx";
 
-    /// <summary>The clients' certificates by their names.</summary>
+    /// <summary>The name of the file that maps client names to their certificates.</summary>
     public const string ClientsFile = "akka-clients.json";
 
     private readonly string _clients = Path.Combine(dataDirectory, ClientsFile);
 
-    /// <summary>The peer's certificate, made when there is none.</summary>
-    /// <exception cref="CommandException">Its file is damaged, or can't be read or written.</exception>
+    /// <summary>Loads the peer's certificate, or creates it if it does not exist.</summary>
+    /// <exception cref="CommandException">The certificate file is corrupt or cannot be read or written.</exception>
     public X509Certificate2 Own()
     {
         var path = Path.Combine(dataDirectory, CertificateFile);
@@ -36,40 +36,42 @@ internal sealed class RemoteClients(string dataDirectory)
         }
         catch (CryptographicException e)
         {
-            throw new CommandException($"{path} is damaged: {e.Message} Restore it from a backup; or delete it, and make new keys for all actor systems.");
+            throw new CommandException($"{path} is corrupt: {e.Message} Restore it from a backup, or delete it and create new keys for all actor systems.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandException($"The peer's certificate for other actor systems can't be read or made: {e.Message}");
+            throw new CommandException($"Cannot read or create the peer's certificate for remote actor systems: {e.Message}");
         }
     }
 
-    /// <summary>The certificates of those that are allowed now, by their names.</summary>
-    /// <exception cref="CommandException">The file is damaged, or can't be read now.</exception>
+    /// <summary>Returns the certificates of the currently allowed clients, by name.</summary>
+    /// <exception cref="CommandException">The allowlist file is corrupt or cannot be read.</exception>
     public IReadOnlyDictionary<string, byte[]> Read()
     {
         try
         {
             return File.Exists(_clients)
-                ? JsonSerializer.Deserialize<Dictionary<string, byte[]>>(File.ReadAllBytes(_clients)) ?? throw new JsonException("It has no names.")
+                ? JsonSerializer.Deserialize<Dictionary<string, byte[]>>(File.ReadAllBytes(_clients)) ?? throw new JsonException("Expected a JSON object, but found null.")
                 : new Dictionary<string, byte[]>();
         }
         catch (JsonException e)
         {
-            throw new CommandException($"{_clients} is damaged: {e.Message} Delete it, and allow the actor systems again.");
+            throw new CommandException($"{_clients} is corrupt: {e.Message} Delete it and allow the actor systems again.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandException($"Which actor systems are allowed can't be read: {e.Message}");
+            throw new CommandException($"Cannot read the list of allowed actor systems: {e.Message}");
         }
     }
 
-    /// <summary>Whether a certificate is one of theirs.</summary>
+    /// <summary>Returns whether a certificate belongs to an allowed client.</summary>
     public bool IsAllowed(X509Certificate2? presented) =>
         presented is not null && Read().Values.Any(known => presented.RawDataMemory.Span.SequenceEqual(known));
 
-    /// <summary>Allows another one. Returns its key with its certificate and the peer's, as PKCS #12 without a password.</summary>
-    /// <exception cref="CommandException">The name is taken.</exception>
+    /// <summary>
+    /// Adds a client to the allowlist. Returns the client's key, the client's certificate and the peer's certificate as PKCS #12 without a password.
+    /// </summary>
+    /// <exception cref="CommandException">A client with that name already exists.</exception>
     public byte[] Allow(string name)
     {
         var clients = Read().ToDictionary();
@@ -77,7 +79,7 @@ internal sealed class RemoteClients(string dataDirectory)
         using var key = X509CertificateLoader.LoadPkcs12(SelfSigned.Create(name, TimeProvider.System.GetUtcNow()), null, X509KeyStorageFlags.Exportable);
         if (!clients.TryAdd(name, key.RawData))
         {
-            throw new CommandException($"An actor system called '{name}' is allowed already. Give another name, or withdraw that one first.");
+            throw new CommandException($"An actor system named '{name}' is already allowed. Choose another name, or run 'hyperspace akka withdraw' for the existing name first.");
         }
 
         PrivateFiles.Write(_clients, JsonSerializer.SerializeToUtf8Bytes(clients));
@@ -85,15 +87,15 @@ internal sealed class RemoteClients(string dataDirectory)
         return new X509Certificate2Collection { key, peer }.Export(X509ContentType.Pkcs12)!;
     }
 
-    /// <summary>Allows one no longer.</summary>
-    /// <exception cref="CommandException">There is none of that name.</exception>
+    /// <summary>Removes a client from the allowlist.</summary>
+    /// <exception cref="CommandException">No client has that name.</exception>
     public void Withdraw(string name)
     {
         var clients = Read().ToDictionary();
         if (!clients.Remove(name))
         {
             throw new CommandException(
-                clients.Count == 0 ? "No actor system is allowed." : $"No actor system called '{name}' is allowed; there are {string.Join(", ", clients.Keys)}."
+                clients.Count == 0 ? "The list of allowed actor systems is empty." : $"No allowed actor system is named '{name}'. Allowed: {string.Join(", ", clients.Keys)}."
             );
         }
 

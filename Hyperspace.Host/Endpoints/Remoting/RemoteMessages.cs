@@ -10,16 +10,14 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.Remoting;
 
-/// <summary>
-/// The messages of <c>Remote/remote.proto</c>: the method of the local API that each request stands for, and how both forms become each other.
-/// </summary>
+/// <summary>Maps the requests in <c>Remote/remote.proto</c> to local API methods, and converts between protobuf messages and the API's JSON.</summary>
 internal static class RemoteMessages
 {
     private const string Json = "Json";
     private const string Micro = "Micro";
     private const decimal PerUnit = 1_000_000;
 
-    /// <summary>The requests, with their methods and answers.</summary>
+    /// <summary>All remote requests, each with its API method and response type.</summary>
     public static IReadOnlyList<(MessageDescriptor Request, string Method, MessageDescriptor Answer)> All { get; } =
     [
         (BeginSession.Descriptor, "state.begin", SessionInfo.Descriptor),
@@ -33,14 +31,14 @@ internal static class RemoteMessages
         (GetTask.Descriptor, "recursive.get", TaskInfo.Descriptor),
     ];
 
-    /// <summary>The messages that may come from outside, by the names that Akka gives their types.</summary>
+    /// <summary>The parsers for the messages that remote clients can send, keyed by their Akka manifest.</summary>
     public static FrozenDictionary<string, MessageParser> Requests { get; } =
         All.ToFrozenDictionary(message => NameOf(message.Request.ClrType), message => message.Request.Parser, StringComparer.Ordinal);
 
-    /// <summary>A type as Akka's own serializer for protobuf writes and reads it.</summary>
+    /// <summary>Returns the manifest that Akka's protobuf serializer uses for a type.</summary>
     public static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
-    /// <summary>The name of a field in the API.</summary>
+    /// <summary>Returns the API name of a protobuf field.</summary>
     public static string NameOf(FieldDescriptor field)
     {
         var name = field.JsonName;
@@ -49,8 +47,8 @@ internal static class RemoteMessages
             : name;
     }
 
-    /// <summary>A request as the API takes it.</summary>
-    /// <exception cref="JsonException">A field that must be JSON is not.</exception>
+    /// <summary>Converts a protobuf request to the API's JSON parameters.</summary>
+    /// <exception cref="JsonException">A JSON field contains invalid JSON.</exception>
     public static JsonObject ToJson(IMessage message)
     {
         var json = new JsonObject();
@@ -73,13 +71,13 @@ internal static class RemoteMessages
         return json;
     }
 
-    /// <summary>The API's answer as a message; what the message has no field for is left out.</summary>
+    /// <summary>Converts an API result to a protobuf message. Properties without a matching field are dropped.</summary>
     public static IMessage FromJson(MessageDescriptor type, JsonNode json)
     {
         var message = type.Parser.ParseFrom(ByteString.Empty);
         foreach (var field in type.Fields.InDeclarationOrder())
         {
-            // An answer that is a list has no name for it.
+            // A result that is an array has no property name.
             if ((json is JsonArray ? json : json[NameOf(field)]) is not { } value)
             {
                 continue;
@@ -112,7 +110,7 @@ internal static class RemoteMessages
             int number => JsonValue.Create(number),
             double number => JsonValue.Create(number),
             bool flag => JsonValue.Create(flag),
-            _ => throw new ArgumentException($"{field.FullName} has a type that remote messages have not."),
+            _ => throw new ArgumentException($"Field {field.FullName} has a type that is not supported in remote messages."),
         };
 
     private static object FromJson(FieldDescriptor field, JsonNode value) =>
@@ -125,10 +123,10 @@ internal static class RemoteMessages
             FieldType.Int32 => (int)NumberOf(value),
             FieldType.Double => (double)NumberOf(value),
             FieldType.Bool => value.GetValue<bool>(),
-            _ => throw new ArgumentException($"{field.FullName} has a type that remote messages have not."),
+            _ => throw new ArgumentException($"Field {field.FullName} has a type that is not supported in remote messages."),
         };
 
-    // A node remembers the type that it was made of.
+    // Parse the text, because a JsonValue returns only the CLR type that it was created from.
     private static decimal NumberOf(JsonNode value) =>
         decimal.Parse(value.ToJsonString(), System.Globalization.NumberStyles.Float, System.Globalization.CultureInfo.InvariantCulture);
 }

@@ -8,12 +8,12 @@ using Google.Protobuf;
 namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
-/// What is read from other actor systems: the requests of <see cref="RemoteMessages"/>, and the question whether an actor is there. Each serializer stands
-/// where Akka has one, under its identifier, so that outside nothing needs to be set.
+/// Restricts deserialization of remote messages to the requests in <see cref="RemoteMessages"/> and Akka's Identify messages. Each serializer replaces a
+/// built-in Akka serializer under the same identifier, so clients need no extra configuration.
 /// </summary>
 internal static class RemoteSerializers
 {
-    /// <summary>Puts them there.</summary>
+    /// <summary>The HOCON configuration that installs the restricted serializers.</summary>
     public static string Settings { get; } =
         $$"""
             akka.actor {
@@ -31,7 +31,7 @@ internal static class RemoteSerializers
     private static string Name<T>() => $"{typeof(T).FullName}, {typeof(T).Assembly.GetName().Name}";
 }
 
-/// <summary>Reads requests, and writes answers.</summary>
+/// <summary>Deserializes remote requests and serializes their responses.</summary>
 internal sealed class RequestSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     public override int Identifier => 2;
@@ -43,10 +43,10 @@ internal sealed class RequestSerializer(ExtendedActorSystem system) : Serializer
     public override object FromBinary(byte[] bytes, string manifest) =>
         RemoteMessages.Requests.TryGetValue(manifest, out var parser)
             ? parser.ParseFrom(bytes)
-            : throw new SerializationException("This is no request of Remote/remote.proto.");
+            : throw new SerializationException("The message is not a request defined in Remote/remote.proto.");
 }
 
-/// <summary>Reads and writes whether an actor is there, and none of the other messages that Akka has under this identifier.</summary>
+/// <summary>Deserializes only Identify and ActorIdentity, and rejects the other messages that Akka handles under this serializer identifier.</summary>
 internal sealed class IdentifySerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private readonly MiscMessageSerializer _akkas = new(system);
@@ -58,36 +58,36 @@ internal sealed class IdentifySerializer(ExtendedActorSystem system) : Serialize
     public override byte[] ToBinary(object obj) => _akkas.ToBinary(obj);
 
     public override object FromBinary(byte[] bytes, string manifest) =>
-        manifest is "ID" or "AID" ? _akkas.FromBinary(bytes, manifest) : throw new SerializationException("This message is not taken from outside.");
+        manifest is "ID" or "AID" ? _akkas.FromBinary(bytes, manifest) : throw new SerializationException("This message type is not accepted from remote actor systems.");
 }
 
-/// <summary>Reads and writes nothing.</summary>
+/// <summary>The base class for serializers that reject every message in both directions.</summary>
 internal abstract class NoSerializer(ExtendedActorSystem system) : Serializer(system)
 {
     public override bool IncludeManifest => false;
 
-    public override byte[] ToBinary(object obj) => throw new SerializationException($"{obj.GetType()} does not leave this process.");
+    public override byte[] ToBinary(object obj) => throw new SerializationException($"{obj.GetType()} cannot be sent to a remote actor system.");
 
-    public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("This message is not taken from outside.");
+    public override object FromBinary(byte[] bytes, Type type) => throw new SerializationException("This message type is not accepted from remote actor systems.");
 }
 
-/// <summary>Of any type, by its name.</summary>
+/// <summary>Disables Akka's JSON serializer, which can instantiate any type by name.</summary>
 internal sealed class NoJson : NoSerializer
 {
-    /// <summary>Akka calls the constructor with the settings of the serializer that this one replaces.</summary>
+    /// <summary>Creates the serializer. Akka passes the settings of the serializer that this one replaces.</summary>
     public NoJson(ExtendedActorSystem system, Config settings)
         : base(system) => _ = settings;
 
     public override int Identifier => 1;
 }
 
-/// <summary>Actors that others have this process start.</summary>
+/// <summary>Disables remote deployment, which would let clients start actors in this process.</summary>
 internal sealed class NoRemoteDeployment(ExtendedActorSystem system) : NoSerializer(system)
 {
     public override int Identifier => 3;
 }
 
-/// <summary>Supervision and death watch.</summary>
+/// <summary>Disables remote system messages, which are used for supervision and death watch.</summary>
 internal sealed class NoSystemMessages(ExtendedActorSystem system) : NoSerializer(system)
 {
     public override int Identifier => 22;

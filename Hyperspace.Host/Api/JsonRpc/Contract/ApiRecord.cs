@@ -8,7 +8,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.JsonRpc.Contract;
 
-/// <summary>A record of the API's contract, as its constructor describes it: the one source of what is taken, given and documented.</summary>
+/// <summary>Metadata for an API record, read from its constructor. This is the single source for request parsing, result schemas and documentation.</summary>
 internal sealed class ApiRecord
 {
     private static readonly ConcurrentDictionary<Type, ApiRecord> Known = new();
@@ -30,40 +30,42 @@ internal sealed class ApiRecord
             ?? [];
     }
 
-    /// <summary>The record.</summary>
+    /// <summary>The record's CLR type.</summary>
     public Type Type { get; }
 
-    /// <summary>Its name in schemas and documentation.</summary>
+    /// <summary>The record's name in schemas and documentation.</summary>
     public string Name => Type.Name;
 
-    /// <summary>What it is.</summary>
+    /// <summary>The summary from the record's doc comment.</summary>
     public string Summary => DocComments.SummaryOf(Type);
 
-    /// <summary>Its members, in the order of the constructor.</summary>
+    /// <summary>The record's members, in constructor order.</summary>
     public IReadOnlyList<ApiMember> Members { get; }
 
-    /// <summary>Names that answers have beside these members: they are taken, and say nothing.</summary>
+    /// <summary>
+    /// The extra property names of results that can be passed back as this record. Requests may contain these properties, and they are ignored.
+    /// </summary>
     public IReadOnlySet<string> TakenBack { get; }
 
-    /// <summary>How a record is described; always the same object.</summary>
+    /// <summary>Returns the cached metadata for a record type.</summary>
     public static ApiRecord Of(Type type) => Known.GetOrAdd(type, t => new ApiRecord(t));
 
-    /// <summary>Whether a type is a record of the contract.</summary>
+    /// <summary>Returns whether a type is a record of the API contract.</summary>
     public static bool Is(Type type) => type.Assembly == typeof(MethodAttribute).Assembly && type is { IsClass: true, IsGenericType: false };
 
-    /// <summary>How a member is described, for the help of verbs.</summary>
-    /// <param name="member">Its name in C#.</param>
+    /// <summary>Returns a member's help text for use in CLI help.</summary>
+    /// <param name="member">The member's C# name.</param>
     public static string HelpOf<TRequest>(string member) =>
         Of(typeof(TRequest)).Members.Single(m => m.Name.Equals(member, StringComparison.OrdinalIgnoreCase)).Help;
 
-    /// <summary>Finds which of <see cref="Members"/> has a name.</summary>
+    /// <summary>Finds the index in <see cref="Members"/> of the member with the given JSON name.</summary>
     public bool TryFind(string name, out int place) => _places.TryGetValue(name, out place);
 
-    /// <summary>Makes one out of its members' values.</summary>
+    /// <summary>Creates an instance of the record from its members' values.</summary>
     public object Create(object?[] values) => _constructor.Invoke(values.AsSpan());
 }
 
-/// <summary>A member of a record of the contract.</summary>
+/// <summary>Metadata for one member of an API record.</summary>
 internal sealed class ApiMember
 {
     private static readonly NullabilityInfoContext Nullability = new();
@@ -93,60 +95,60 @@ internal sealed class ApiMember
         }
     }
 
-    /// <summary>Its name in JSON.</summary>
+    /// <summary>The member's JSON name.</summary>
     public string Name { get; }
 
-    /// <summary>Its type, without null.</summary>
+    /// <summary>The member's type, with any Nullable wrapper removed.</summary>
     public Type Type { get; }
 
-    /// <summary>What it says.</summary>
+    /// <summary>The description from the member's doc comment.</summary>
     public string Description => DocComments.ParameterOf(_record, _parameter.Name!);
 
-    /// <summary>What it says, its bounds, and what it is when it is left out.</summary>
+    /// <summary>The member's description, followed by its range and default value.</summary>
     public string Help
     {
         get
         {
-            var bounds = Range is { } range ? string.Create(CultureInfo.InvariantCulture, $"{range.Minimum} to {range.Maximum}") : "";
-            var unlessGiven = Default is { } value ? $"{value as string ?? JsonSerializer.Serialize(value)} unless given" : "";
+            var bounds = Range is { } range ? string.Create(CultureInfo.InvariantCulture, $"range: {range.Minimum} to {range.Maximum}") : "";
+            var unlessGiven = Default is { } value ? $"default: {value as string ?? JsonSerializer.Serialize(value)}" : "";
             var more = string.Join("; ", new[] { bounds, unlessGiven }.Where(s => s.Length > 0));
             return more.Length == 0 ? Description : $"{Description} {char.ToUpperInvariant(more[0])}{more[1..]}.";
         }
     }
 
-    /// <summary>Whether a request must have it.</summary>
+    /// <summary>Whether a request must include the member.</summary>
     public bool IsRequired { get; }
 
-    /// <summary>What it is when a request leaves it out.</summary>
+    /// <summary>The value used when a request omits the member.</summary>
     public object? Default { get; }
 
-    /// <summary>Whether a result may have null for it.</summary>
+    /// <summary>Whether the member can be null in a result.</summary>
     public bool IsNullable { get; }
 
-    /// <summary>Whether a result leaves it out rather than saying null.</summary>
+    /// <summary>Whether a result omits the member instead of writing null.</summary>
     public bool IsLeftOut { get; }
 
-    /// <summary>Whether it names the call, which is then carried out once however often it is sent.</summary>
+    /// <summary>Whether the member is an idempotency key, so that the call executes once no matter how often it is sent.</summary>
     public bool IsIdempotencyKey { get; }
 
-    /// <summary>Free JSON that must be an object.</summary>
+    /// <summary>Whether the member is free-form JSON that must be an object.</summary>
     public bool IsObject { get; }
 
-    /// <summary>Fewest characters.</summary>
+    /// <summary>The minimum number of characters.</summary>
     public int MinLength { get; }
 
-    /// <summary>Most characters, items or bytes.</summary>
+    /// <summary>The maximum number of characters, items or bytes, or null if none is declared.</summary>
     public int? MaxLength { get; }
 
-    /// <summary>Most characters of an item.</summary>
+    /// <summary>The maximum number of characters per item, or null if none is declared.</summary>
     public int? MaxItemLength { get; }
 
-    /// <summary>Least and most.</summary>
+    /// <summary>The minimum and maximum value, or null if there is no range.</summary>
     public RangeAttribute? Range { get; }
 
-    /// <summary>What text must look like.</summary>
+    /// <summary>The regular expression that a string value must match, or null if there is none.</summary>
     public RegularExpressionAttribute? Pattern { get; }
 
-    /// <summary>The only values.</summary>
+    /// <summary>The allowed values, or null if the value is unrestricted.</summary>
     public IReadOnlyList<object?>? Allowed { get; }
 }

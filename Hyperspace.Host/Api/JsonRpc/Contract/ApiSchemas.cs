@@ -5,10 +5,10 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.JsonRpc.Contract;
 
-/// <summary>The contract's types as JSON Schema (2020-12); records stand once, under <c>components</c>.</summary>
+/// <summary>Generates JSON Schema (2020-12) for the API's types. Each record is defined once, under <c>components</c>.</summary>
 internal static class ApiSchemas
 {
-    /// <summary>The records that are reached from some types, by name.</summary>
+    /// <summary>Returns the records that are reachable from the given types, sorted by name.</summary>
     public static IReadOnlyList<ApiRecord> RecordsIn(IEnumerable<Type> types)
     {
         var found = new Dictionary<string, ApiRecord>(StringComparer.Ordinal);
@@ -36,9 +36,9 @@ internal static class ApiSchemas
         }
     }
 
-    /// <summary>The schema of a record itself.</summary>
+    /// <summary>Creates the schema definition of a record.</summary>
     /// <param name="record">The record.</param>
-    /// <param name="isTaken">Whether requests have it; else results.</param>
+    /// <param name="isTaken">Whether the record is used in requests rather than results.</param>
     public static JsonObject Of(ApiRecord record, bool isTaken) =>
         new()
         {
@@ -48,9 +48,9 @@ internal static class ApiSchemas
             ["required"] = new JsonArray([.. record.Members.Where(m => m.IsRequired).Select(m => (JsonNode?)m.Name)]),
         };
 
-    /// <summary>The schema of a member, with its bounds and what it is when it is left out.</summary>
+    /// <summary>Creates the schema of a member, including its constraints and default value.</summary>
     /// <param name="member">The member.</param>
-    /// <param name="isTaken">Whether requests have it: they may write amounts as text.</param>
+    /// <param name="isTaken">Whether the member is used in requests, which can pass amounts as strings.</param>
     public static JsonObject Of(ApiMember member, bool isTaken)
     {
         var schema = isTaken && member.Type == typeof(decimal) ? new JsonObject { ["type"] = new JsonArray("number", "string") } : Of(member.Type);
@@ -88,7 +88,7 @@ internal static class ApiSchemas
         }
     }
 
-    /// <summary>The schema of a type; of a record a reference to it.</summary>
+    /// <summary>Creates the schema of a type. For a record, the schema is a reference to its definition.</summary>
     public static JsonObject Of(Type type) =>
         type switch
         {
@@ -115,7 +115,7 @@ internal static class ApiSchemas
             {
                 ["oneOf"] = new JsonArray([.. type.GetGenericArguments().Select(t => (JsonNode?)Of(t))]),
             },
-            _ => throw new NotSupportedException($"Say what {type.Name} is in JSON Schema."),
+            _ => throw new NotSupportedException($"No JSON Schema mapping exists for type {type.Name}. Add one to ApiSchemas."),
         };
 
     private static JsonObject Typed(string name) => new() { ["type"] = name };

@@ -4,21 +4,21 @@ using System.Xml.Linq;
 
 namespace Hyperspace.Host.Api.JsonRpc.Contract;
 
-/// <summary>The doc comments of the contract's records, which the compiler writes beside their assembly.</summary>
+/// <summary>Reads the doc comments of the API records from the XML file that the compiler writes next to their assembly.</summary>
 internal static partial class DocComments
 {
     private static readonly Lazy<FrozenDictionary<string, XElement>> Members = new(Load);
 
-    /// <summary>What a record is.</summary>
+    /// <summary>Returns a record's summary as plain text.</summary>
     public static string SummaryOf(Type record) => Plain(Of(record).Element("summary"));
 
-    /// <summary>What one of its parameters is.</summary>
+    /// <summary>Returns the description of a record's parameter as plain text.</summary>
     public static string ParameterOf(Type record, string name) => Plain(Of(record).Elements("param").FirstOrDefault(p => p.Attribute("name")?.Value == name));
 
     private static XElement Of(Type record) =>
         Members.Value.TryGetValue("T:" + record.FullName, out var member)
             ? member
-            : throw new InvalidOperationException($"{record.Name} has no doc comment, or {record.Assembly.GetName().Name}.xml was left behind.");
+            : throw new InvalidOperationException($"{record.Name} has no doc comment, or {record.Assembly.GetName().Name}.xml is out of date.");
 
     private static string Plain(XElement? text) =>
         text is null

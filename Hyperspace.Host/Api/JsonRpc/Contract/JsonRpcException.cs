@@ -3,11 +3,11 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Api.JsonRpc.Contract;
 
-/// <summary>A call that is answered with a JSON-RPC error object.</summary>
-/// <param name="code">JSON-RPC's number.</param>
-/// <param name="message">A sentence that says what to do.</param>
-/// <param name="stableCode">Out of <see cref="ErrorCodes"/>; <c>data.code</c>.</param>
-/// <param name="details">A JSON object whose members stand beside it.</param>
+/// <summary>The exception that is thrown to return a JSON-RPC error object to the client.</summary>
+/// <param name="code">The JSON-RPC error number.</param>
+/// <param name="message">The error message, including the remedy.</param>
+/// <param name="stableCode">An error code from <see cref="ErrorCodes"/>, returned as <c>data.code</c>.</param>
+/// <param name="details">A JSON object whose properties are added to the error's <c>data</c>.</param>
 internal sealed class JsonRpcException(int code, string message, string? stableCode = null, string? details = null) : Exception(message)
 {
     public const int ParseError = -32700;
@@ -16,7 +16,7 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
     public const int InvalidParams = -32602;
     public const int InternalError = -32603;
 
-    // A code keeps its number for good: clients may branch on either. New ones go to the end.
+    // A code's number must never change, because clients can branch on either. Append new codes at the end.
     private static readonly string[] Numbered =
     [
         ErrorCodes.Internal,
@@ -77,7 +77,10 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
         return error;
     }
 
-    /// <summary>Faults that JSON-RPC has a number for keep that one, whoever finds them; so does a code that is unknown here.</summary>
+    /// <summary>
+    /// Returns the JSON-RPC number for an error code. Errors that JSON-RPC defines keep their standard number wherever they originate. An unknown code maps to
+    /// the internal error number.
+    /// </summary>
     private static int NumberOf(string code) =>
         code switch
         {

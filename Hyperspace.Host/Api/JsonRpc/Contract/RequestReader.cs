@@ -6,23 +6,23 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Host.Api.JsonRpc.Contract;
 
 /// <summary>
-/// Reads a request record out of by-name parameters. Whatever does not fit is a <see cref="JsonRpcException"/> that names the member and what it
-/// should be; so is a name that the record does not have, at any depth.
+/// Parses and validates named parameters into a request record. An invalid value throws a <see cref="JsonRpcException"/> that names the parameter and the
+/// expected value. Unknown parameter names are rejected at any depth.
 /// </summary>
 internal static class RequestReader
 {
-    /// <summary>What any call may have beside its parameters, as in MCP: of it only the <c>traceparent</c> is read.</summary>
+    /// <summary>The name of the metadata property that any call can include among its parameters, as in MCP. Only its <c>traceparent</c> is read.</summary>
     public const string Meta = "_meta";
 
     private const int DefaultMaxText = 64 * 1024;
     private const int DefaultMaxItemText = 4096;
     private const int DefaultMaxItems = 256;
 
-    /// <summary>The request.</summary>
-    /// <param name="record">What it is.</param>
-    /// <param name="json">An object, or nothing.</param>
-    /// <param name="path">Where it lies in the parameters; empty for themselves.</param>
-    /// <exception cref="JsonRpcException">It does not fit.</exception>
+    /// <summary>Parses JSON parameters into an instance of a request record.</summary>
+    /// <param name="record">The record to create.</param>
+    /// <param name="json">The parameters as a JSON object, or an undefined element if there are none.</param>
+    /// <param name="path">The path of the object within the parameters, or an empty string for the top level.</param>
+    /// <exception cref="JsonRpcException">A parameter is missing, unknown or invalid.</exception>
     public static object Read(ApiRecord record, JsonElement json, string path = "")
     {
         var prefix = path.Length == 0 ? "" : path + ".";
@@ -49,7 +49,7 @@ internal static class RequestReader
             var member = record.Members[i];
             values[i] =
                 given[i] is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value ? Value(member, member.Type, value, prefix + member.Name)
-                : member.IsRequired ? throw JsonRpcException.BadParams($"'{prefix}{member.Name}' is missing; give {Expected(member, member.Type)}.")
+                : member.IsRequired ? throw JsonRpcException.BadParams($"Missing required parameter '{prefix}{member.Name}': expected {Expected(member, member.Type)}.")
                 : member.Default;
         }
 
@@ -145,7 +145,7 @@ internal static class RequestReader
         return Within(map, map.Count, "entries", member.MaxLength ?? DefaultMaxItems, path);
     }
 
-    /// <summary>An amount: a JSON number or a decimal string. What is wrong with one is the same in every currency.</summary>
+    /// <summary>Parses an amount from a JSON number or a decimal string. The validation rules are the same for every currency.</summary>
     private static object AmountOf(ApiMember member, JsonElement value, string path)
     {
         var (amount, error) = (default(Amount), "");
@@ -158,7 +158,7 @@ internal static class RequestReader
         return isAmount ? amount.ToDecimal() : throw JsonRpcException.Refused(new Refusal(ErrorCodes.InvalidAmount, $"'{path}': {error}"));
     }
 
-    /// <summary>A whole number, also when it is written as 2.0, as JSON Schema has it.</summary>
+    /// <summary>Parses an integer, or returns null if the value is not one. Accepts forms such as 2.0, as JSON Schema does.</summary>
     private static int? WholeOf(JsonElement value) =>
         value.ValueKind == JsonValueKind.Number
         && value.TryGetDouble(out var number)
@@ -171,12 +171,12 @@ internal static class RequestReader
         (member.Allowed is null || member.Allowed.Contains(value)) && member.Range?.IsValid(value) != false;
 
     private static T Within<T>(T value, int count, string what, int? most, string path) =>
-        count <= most ? value : throw JsonRpcException.BadParams($"'{path}' has {count} {what}; at most {most} are taken.");
+        count <= most ? value : throw JsonRpcException.BadParams($"'{path}' has {count} {what}; the maximum is {most}.");
 
     private static JsonRpcException Wrong(ApiMember member, Type type, string path) =>
         JsonRpcException.BadParams($"'{path}' must be {Expected(member, type)}.{(member.Allowed is null ? "" : " " + member.Description)}");
 
-    /// <summary>What a value should be, as the end of a sentence.</summary>
+    /// <summary>Describes a member's expected value, for use at the end of an error message.</summary>
     private static string Expected(ApiMember member, Type type) =>
         type switch
         {
@@ -187,11 +187,11 @@ internal static class RequestReader
             _ when member.Pattern is { } pattern => pattern.FormatErrorMessage(member.Name),
             _ when type == typeof(string) => member.MinLength > 0 ? $"a string of {member.MinLength} to {member.MaxLength} characters" : "a string",
             _ when type == typeof(bool) => "true or false",
-            _ when type == typeof(int) => "a whole number" + Span(member),
+            _ when type == typeof(int) => "an integer" + Span(member),
             _ when type == typeof(double) => "a number" + Span(member),
-            _ when type == typeof(decimal) => "an amount: a number or a decimal string",
+            _ when type == typeof(decimal) => "an amount (a number or a decimal string)",
             _ when type == typeof(byte[]) => "base64 text",
-            _ when type == typeof(DateTimeOffset) => "a time, as 2026-12-31T23:59:59Z",
+            _ when type == typeof(DateTimeOffset) => "a timestamp, such as 2026-12-31T23:59:59Z",
             _ when type == typeof(JsonElement) => member.IsObject ? "an object" : "JSON",
             _ when ItemsOf(type) is { } item => item == typeof(string) ? "an array of strings" : "an array of objects",
             _ => "an object",
@@ -200,7 +200,7 @@ internal static class RequestReader
     private static string Span(ApiMember member) =>
         member.Range is { } range ? string.Create(CultureInfo.InvariantCulture, $" from {range.Minimum} to {range.Maximum}") : "";
 
-    /// <summary>What a list is of; null when it is none.</summary>
+    /// <summary>Returns the item type of a list type, or null if the type is not a list.</summary>
     private static Type? ItemsOf(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>) ? type.GetGenericArguments()[0] : null;
 }
