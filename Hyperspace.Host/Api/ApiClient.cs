@@ -9,27 +9,27 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Api;
 
-/// <summary>Calls a running peer's local API.</summary>
+/// <summary>A JSON-RPC client for the local API of a running peer.</summary>
 internal sealed class ApiClient : IDisposable
 {
     private readonly HttpClient _http;
     private int _lastId;
 
-    /// <summary>A client of the API at an address.</summary>
-    /// <param name="api">The address, with a slash at its end.</param>
+    /// <summary>Creates a client for the API at the specified address.</summary>
+    /// <param name="api">The base address of the API, with a trailing slash.</param>
     /// <param name="token">The bearer token.</param>
-    /// <param name="timeout">How long a call may take; 11 minutes unless given, as the longest tool call takes 10.</param>
+    /// <param name="timeout">The timeout per call. The default is 11 minutes, because a tool call can take up to 10 minutes.</param>
     public ApiClient(Uri api, string token, TimeSpan? timeout = null)
     {
         _http = new HttpClient { BaseAddress = api, Timeout = timeout ?? TimeSpan.FromMinutes(11) };
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
     }
 
-    /// <summary>The API's address and its token, for connections of another kind.</summary>
+    /// <summary>The API's address and bearer token, for opening other connections such as WebSockets.</summary>
     public (Uri Url, string Token) Address => (_http.BaseAddress!, _http.DefaultRequestHeaders.Authorization!.Parameter!);
 
-    /// <summary>The client of the peer that runs on a data directory.</summary>
-    /// <exception cref="CommandException">No peer runs there, or its files cannot be read.</exception>
+    /// <summary>Creates a client for the peer that is running on a data directory.</summary>
+    /// <exception cref="CommandException">No peer is running on the directory, or its address and token files cannot be read.</exception>
     public static ApiClient ForDataDirectory(string dataDirectory)
     {
         try
@@ -37,20 +37,21 @@ internal sealed class ApiClient : IDisposable
             return PeerLocation.Read(dataDirectory) is { } peer
                 ? new ApiClient(peer.Url, peer.Token)
                 : throw new CommandException(
-                    $"No peer runs on {dataDirectory}; start one with 'hyperspace start --data {dataDirectory}', or name another directory with --data."
+                    $"No peer is running on {dataDirectory}. Start one with 'hyperspace start --data {dataDirectory}', or specify another directory "
+                        + $"with --data."
                 );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
             throw new CommandException(
-                $"{PeerLocation.UrlFileName} and {PeerLocation.TokenFileName} in {dataDirectory}, which tell where the peer's API is, "
-                    + $"cannot be read: {e.Message}"
+                $"Cannot read the peer's API address and token ({PeerLocation.UrlFileName} and {PeerLocation.TokenFileName} in {dataDirectory}): "
+                    + $"{e.Message}"
             );
         }
     }
 
-    /// <summary>Calls a method with by-name parameters (null ones left out).</summary>
-    /// <exception cref="CommandException">The peer cannot be reached, or answered with an error.</exception>
+    /// <summary>Calls an API method with named parameters. A null parameter counts as omitted.</summary>
+    /// <exception cref="CommandException">The peer is unreachable or returned an error.</exception>
     public async Task<JsonNode?> CallAsync(string method, JsonObject? parameters = null, CancellationToken cancellationToken = default)
     {
         var request = new JsonObject
@@ -63,24 +64,25 @@ internal sealed class ApiClient : IDisposable
         JsonNode? reply;
         try
         {
-            // Not JsonContent: without a length the request is chunked, and its end is a packet of its own.
+            // JsonContent has no content length, so the request would be chunked and the final chunk would need an extra packet.
             using var content = new StringContent(request.ToJsonString(), new MediaTypeHeaderValue("application/json"));
             using var response = await _http.PostAsync("rpc", content, cancellationToken);
             reply = response.IsSuccessStatusCode
                 ? StrictJson.ParseNode(await response.Content.ReadAsStringAsync(cancellationToken))
                 : throw new CommandException(
-                    $"The peer at {_http.BaseAddress} answered {(int)response.StatusCode}: {await response.Content.ReadAsStringAsync(cancellationToken)}"
+                    $"The peer at {_http.BaseAddress} returned HTTP {(int)response.StatusCode}: "
+                        + $"{await response.Content.ReadAsStringAsync(cancellationToken)}"
                 );
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or JsonException)
         {
-            // The client lets a socket's error through when a peer dies while it is connected to.
-            throw new CommandException($"The peer at {_http.BaseAddress} does not answer ({e.Message}); is it running?");
+            // HttpClient can throw an unwrapped SocketException if the peer dies while the connection is being established.
+            throw new CommandException($"Cannot reach the peer at {_http.BaseAddress} ({e.Message}). Check that the peer is running.");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new CommandException(
-                $"The peer at {_http.BaseAddress} did not answer {method} within {_http.Timeout.TotalMinutes:0.##} min; look into its log."
+                $"The peer at {_http.BaseAddress} did not respond within {_http.Timeout.TotalMinutes:0.##} min. Check the peer's log."
             );
         }
 
@@ -90,8 +92,9 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>
-    /// Calls in a session: the one given, or one of its own that is begun with a budget in USDC and ended. The same idempotency key gets the
-    /// same session, which stays open until the call was answered, so that it can be repeated; with another budget, when the first one did not do, a new one.
+    /// Runs a call in the specified session, or in a temporary session with a budget in USDC. The same idempotency key maps to the same temporary session,
+    /// which stays open until the call returns a result, so that the call can be retried. A retry with a different budget gets a new session if the first
+    /// session has ended or its budget is too small.
     /// </summary>
     public async Task<JsonNode?> InSessionAsync(
         string? given,
@@ -159,7 +162,7 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    /// <summary>What the call gave, or why it failed, is not lost to a session that can't be ended.</summary>
+    /// <summary>Ends a session. A failure is only printed, so that it does not hide the call's result or error.</summary>
     private async Task EndAsync(string id)
     {
         try
@@ -168,7 +171,7 @@ internal sealed class ApiClient : IDisposable
         }
         catch (CommandException e)
         {
-            await Console.Error.WriteLineAsync($"The session {id} was not ended: {e.Message}");
+            await Console.Error.WriteLineAsync($"Cannot end session {id}: {e.Message}");
         }
     }
 

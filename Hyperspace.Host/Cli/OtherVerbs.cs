@@ -7,7 +7,7 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Host.Cli;
 
-/// <summary>The verbs that know more of the system than libp2p.</summary>
+/// <summary>Registers the commands that depend on more than the libp2p layer.</summary>
 internal static class OtherVerbs
 {
     public static void AddTo(RootCommand root)

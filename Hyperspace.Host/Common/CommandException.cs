@@ -1,9 +1,9 @@
 namespace Hyperspace.Host.Common;
 
-/// <summary>A failure that the command line tells in one sentence.</summary>
-/// <param name="message">The sentence.</param>
-/// <param name="code">The stable code, when the failure has one.</param>
-/// <param name="exitCode">1 failed, 2 wrong usage.</param>
+/// <summary>A command failure that is reported to the user as a short message without a stack trace.</summary>
+/// <param name="message">The message to print.</param>
+/// <param name="code">The stable error code, or null if the failure has none.</param>
+/// <param name="exitCode">The process exit code: 1 for a failure, 2 for a usage error.</param>
 internal sealed class CommandException(string message, string? code = null, int exitCode = 1) : Exception(message)
 {
     private const int UsageExitCode = 2;
@@ -12,6 +12,6 @@ internal sealed class CommandException(string message, string? code = null, int 
 
     public int ExitCode { get; } = exitCode;
 
-    /// <summary>Wrong usage: what was given, on the command line or in the environment, cannot be meant.</summary>
+    /// <summary>Creates a usage error for an invalid value on the command line or in the environment.</summary>
     public static CommandException Usage(string message) => new(message, "USAGE", UsageExitCode);
 }

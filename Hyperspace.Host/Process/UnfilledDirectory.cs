@@ -4,15 +4,16 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// An empty data directory that is being filled. Volumes and the directories of services can't be replaced by a full one, so all is written into a folder
-/// inside, and moved out of it when it is whole. A folder that still has files says that this was broken off: no peer starts there, and the next restore
-/// begins anew.
+/// An empty data directory that a backup is being restored into. Volumes and service directories cannot be replaced by a rename, so the files are written to a
+/// staging folder inside the directory and moved out when complete. A non-empty staging folder marks an interrupted restore: no peer starts in the directory,
+/// and the next restore starts over.
 /// </summary>
 internal sealed class UnfilledDirectory : IDisposable
 {
     private const string FolderName = ".restoring";
 
-    // An empty volume may have the first; whoever looked whether a peer runs here left the second, and a peer that refused to start the third.
+    // These entries do not count as content. An empty volume may have lost+found, a check for a running peer leaves the lock file, and a failed start leaves
+    // the log.
     private static readonly string[] OfNobody = ["lost+found", DataDirectoryLock.FileName, BackgroundFiles.LogFileName, FolderName];
 
     private readonly string _directory;
@@ -21,10 +22,10 @@ internal sealed class UnfilledDirectory : IDisposable
     private readonly DataDirectoryLock _lock;
     private bool _isFilled;
 
-    /// <summary>Takes the directory, and makes it unless it is there.</summary>
-    /// <param name="directory">Its path.</param>
-    /// <param name="names">What it may get.</param>
-    /// <exception cref="CommandException">It is not empty, or in use.</exception>
+    /// <summary>Locks the directory, creating it if necessary.</summary>
+    /// <param name="directory">The path of the data directory.</param>
+    /// <param name="names">The names of the files and folders that the restore may create.</param>
+    /// <exception cref="CommandException">The directory is not empty or is in use.</exception>
     public UnfilledDirectory(string directory, string[] names)
     {
         (_directory, _names, _isNew) = (directory, names, !Directory.Exists(directory));
@@ -33,7 +34,7 @@ internal sealed class UnfilledDirectory : IDisposable
         _lock = DataDirectoryLock.Take(directory);
         try
         {
-            // Another one may have been quicker.
+            // Check again under the lock, because a concurrent restore may have finished first.
             RefuseUnlessEmpty();
             Clear();
             PrivateFiles.MakeDirectory(Folder);
@@ -45,13 +46,13 @@ internal sealed class UnfilledDirectory : IDisposable
         }
     }
 
-    /// <summary>Where to write.</summary>
+    /// <summary>The staging folder that restored files are written to.</summary>
     public string Folder => FolderOf(_directory);
 
-    /// <summary>Whether filling a directory was broken off.</summary>
+    /// <summary>Returns whether a directory contains an interrupted restore.</summary>
     public static bool Is(string directory) => Directory.Exists(FolderOf(directory)) && Directory.EnumerateFileSystemEntries(FolderOf(directory)).Any();
 
-    /// <summary>All was written: it is the directory's from now on.</summary>
+    /// <summary>Completes the restore by moving the staged files into the data directory.</summary>
     public void Fill()
     {
         foreach (var file in Directory.GetFiles(Folder))
@@ -68,7 +69,7 @@ internal sealed class UnfilledDirectory : IDisposable
         _isFilled = true;
     }
 
-    /// <summary>What was not filled is empty again, or gone when it was not there.</summary>
+    /// <summary>Releases the lock. If the restore was not committed, empties the directory, and deletes it if it did not exist before.</summary>
     public void Dispose()
     {
         if (!_isFilled)
@@ -103,15 +104,15 @@ internal sealed class UnfilledDirectory : IDisposable
         )
         {
             throw new CommandException(
-                $"{_directory} is not empty, and nothing of it is overwritten. Name another directory with --data; "
-                    + "or stop the peer that uses it, and move it away."
+                $"{_directory} is not empty and will not be overwritten. "
+                    + $"Specify another directory with --data, or stop the peer that uses this directory and move the directory away."
             );
         }
     }
 
     private void Clear()
     {
-        // The folder goes last: as long as it has files, the others are known to be no peer's.
+        // Delete the staging folder last. While it has files, it marks the other files as leftovers of an interrupted restore.
         foreach (var name in Is(_directory) ? [.. _names, FolderName] : new[] { FolderName })
         {
             var path = Path.Combine(_directory, name);

@@ -5,12 +5,12 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>Whether the configured chains can be used, and the wallet can pay there.</summary>
+/// <summary>Checks that the configured chains are usable and that the wallet is funded on each chain.</summary>
 internal static class ChainFindings
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Asks all of them.</summary>
+    /// <summary>Checks all configured chains.</summary>
     public static async Task<IReadOnlyList<Finding>> LookAsync(PeerOptions options, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
     {
         var statuses = await Task.WhenAll(options.Chains.Select(chain => ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken)));
@@ -18,24 +18,25 @@ internal static class ChainFindings
         return [.. statuses.Select(status => Of(status, address)).OfType<Finding>()];
     }
 
-    /// <summary>What is wrong with a chain; null when nothing is.</summary>
+    /// <summary>Returns the finding for a chain's status, or null if the chain has no problem.</summary>
     internal static Finding? Of(ChainStatus status, string address) =>
         status switch
         {
             { Problem: { } problem } => Findings.Broken(
                 "chain",
                 problem,
-                $"See that the node runs and that rpcUrl of '{status.Chain}' in chains.json is right; until then nothing is settled there."
+                $"Check that the chain's node is running and that rpcUrl for '{status.Chain}' in chains.json is correct. "
+                    + $"Payments on this chain cannot be settled until then."
             ),
             { HasGas: false } => Findings.Warning(
                 "chain",
-                $"The wallet {address} has nothing on {status.Chain} to pay for transactions with, so it can open no channel there and settle none.",
-                $"Send a little of the chain's own coin to {address}."
+                $"Wallet {address} has no funds for gas on {status.Chain}, so it cannot open or settle channels on that chain.",
+                $"Send a small amount of the chain's native coin to {address}."
             ),
             { HasTokens: false } => Findings.Warning(
                 "chain",
-                $"The wallet {address} has no tokens on {status.Chain}, so it can sell there and not buy.",
-                $"Send some of the token that chains.json names to {address}, if this peer is to buy."
+                $"Wallet {address} has no payment tokens on {status.Chain}, so the peer can sell but not buy on that chain.",
+                $"To let this peer buy, send some of the token configured in chains.json to {address}."
             ),
             _ => null,
         };

@@ -5,13 +5,13 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>Bytes that are free for a directory.</summary>
+/// <summary>Returns the number of free bytes on the disk that contains a directory.</summary>
 internal delegate long FreeSpace(string directory);
 
-/// <summary>Whether a data directory can be used.</summary>
+/// <summary>Checks that a data directory is usable.</summary>
 internal static class DirectoryFindings
 {
-    /// <summary>With less than this the peer counts as down.</summary>
+    /// <summary>The minimum free disk space. Below this value the peer is reported as down.</summary>
     public const long LeastFreeBytes = 16 * Mebibyte;
 
     private const long Mebibyte = 1024 * 1024;
@@ -19,21 +19,21 @@ internal static class DirectoryFindings
     private static readonly string[] KeyFiles = ["identity.key", "wallet.key"];
     private static readonly string[] Databases = ["payments.db", "journal.db", "memory.db", "learning.db", "matrix.db"];
 
-    /// <summary>What the disk of a directory has left.</summary>
+    /// <summary>Returns the number of free bytes on the disk that contains a directory.</summary>
     public static long FreeOf(string directory) => new DriveInfo(Path.GetFullPath(directory)).AvailableFreeSpace;
 
-    /// <summary>Whether there is room; null when there is.</summary>
+    /// <summary>Returns a finding if free disk space is low, or null otherwise.</summary>
     public static Finding? Disk(string directory, long free) =>
         free >= LittleFreeBytes ? null
         : free >= LeastFreeBytes
-            ? Findings.Warning("disk", $"The disk of {directory} has only {free / Mebibyte} MiB left.", "Free some space there before the journals need it.")
+            ? Findings.Warning("disk", $"The disk that contains {directory} has only {free / Mebibyte} MiB free.", "Free up disk space before the journals run out of it.")
         : Findings.Broken(
             "disk",
-            $"The disk of {directory} is full: {free / Mebibyte} MiB are left, and what is not journalled is refused.",
-            "Free some space there; the peer then goes on by itself."
+            $"The disk that contains {directory} is full ({free / Mebibyte} MiB free). Requests that cannot be written to the journal are rejected.",
+            "Free up disk space. The peer then recovers automatically."
         );
 
-    /// <summary>Whether files can be made there; null when they can.</summary>
+    /// <summary>Returns a finding if files cannot be created in a directory, or null otherwise.</summary>
     public static Finding? Permission(string directory)
     {
         var probe = Path.Combine(directory, $".probe-{Guid.NewGuid():N}");
@@ -47,15 +47,15 @@ internal static class DirectoryFindings
         {
             return Findings.Broken(
                 "permission",
-                $"{Environment.UserName} cannot write into {directory}: {e.Message}",
+                $"User {Environment.UserName} cannot write to {directory}: {e.Message}",
                 File.Exists(directory)
-                    ? "It is a file: name a directory with --data."
-                    : $"Run this as the user whose peer it is, as in 'sudo -u USER hyperspace …', or name another directory with --data."
+                    ? "The path is a file. Specify a directory with --data."
+                    : $"Run the command as the user who owns the peer ('sudo -u USER hyperspace …'), or specify another directory with --data."
             );
         }
     }
 
-    /// <summary>Whether the keys can be read; null when they can, or there are none yet.</summary>
+    /// <summary>Returns a finding if a key file is missing or unreadable, or null if the keys are valid or have not been created yet.</summary>
     public static Finding? Keys(string directory)
     {
         var there = KeyFiles.Where(file => File.Exists(Path.Combine(directory, file))).ToList();
@@ -63,8 +63,9 @@ internal static class DirectoryFindings
         {
             return Findings.Broken(
                 "keys",
-                $"{directory} has its {there[0]} and has lost its {KeyFiles.Except(there).Single()}.",
-                "Restore it from a backup before you start the peer: it would make a new one, and what belongs to the old one is lost."
+                $"{directory} contains {there[0]}, but {KeyFiles.Except(there).Single()} is missing.",
+                "Restore the missing key from a backup before you start the peer. "
+                    + "Otherwise the peer generates a new key, and everything that belongs to the old key is lost."
             );
         }
 
@@ -79,7 +80,7 @@ internal static class DirectoryFindings
         }
     }
 
-    /// <summary>Which databases are damaged; no peer may run on the directory.</summary>
+    /// <summary>Returns a finding for each corrupt database. No peer may be running on the directory.</summary>
     public static IEnumerable<Finding> Journals(string directory) =>
         from file in Databases
         let path = Path.Combine(directory, file)
@@ -88,14 +89,14 @@ internal static class DirectoryFindings
         where damage is not null
         select Findings.Broken(
             "journals",
-            $"{path} cannot be used: {damage}",
+            $"Cannot use {path}: {damage}",
             HasDatabase(directory)
-                ? "Start the peer: it puts the file aside, and makes it anew from its database."
-                : "Restore the data directory from a backup with 'hyperspace restore'; without one, move the file away, and the peer starts without "
-                    + "what was in it."
+                ? "Start the peer. It moves the file aside and rebuilds it from PostgreSQL."
+                : "Restore the data directory with 'hyperspace restore'. "
+                    + "If you have no backup, move the file away; the peer then starts without the file's data."
         );
 
-    /// <summary>Whether the peer of a directory has its state in PostgreSQL.</summary>
+    /// <summary>Returns whether the peer of a data directory stores its state in PostgreSQL.</summary>
     public static bool HasDatabase(string directory) => File.Exists(Path.Combine(directory, DatabaseOptions.MarkFile));
 
     private static string? DamageOf(string path)
@@ -114,7 +115,7 @@ internal static class DirectoryFindings
             connection.Open();
             using var command = connection.CreateCommand();
             command.CommandText = "PRAGMA quick_check(1)";
-            return command.ExecuteScalar() is "ok" ? null : "its pages are damaged.";
+            return command.ExecuteScalar() is "ok" ? null : "the database is corrupt.";
         }
         catch (SqliteException e)
         {

@@ -13,13 +13,13 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>The parts of a peer that are looked at, and how.</summary>
+/// <summary>Registers the health checks for a peer's components.</summary>
 internal static class HealthChecks
 {
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LockTimeout = CheckTimeout / 2;
 
-    /// <summary>Parts that are asked, by the names that people read.</summary>
+    /// <summary>The actor keys of the components to probe, by display name.</summary>
     public static IReadOnlyDictionary<string, Type> Parts { get; } =
         new Dictionary<string, Type>
         {
@@ -43,7 +43,7 @@ internal static class HealthChecks
             ["dht"] = typeof(ActorKeys.Dht),
         };
 
-    /// <summary>Adds <see cref="PeerHealth"/> and what it looks at.</summary>
+    /// <summary>Adds <see cref="PeerHealth"/> and its health checks.</summary>
     public static IServiceCollection AddPeerHealth(this IServiceCollection services, PeerOptions options)
     {
         services.AddSingleton<PeerHealth>();
@@ -64,15 +64,19 @@ internal static class HealthChecks
     private static HealthCheckRegistration Check(string name, Func<IServiceProvider, CancellationToken, Task<HealthCheckResult>> look) =>
         new(name, services => new Look(stop => look(services, stop)), HealthStatus.Unhealthy, tags: null, CheckTimeout);
 
-    /// <summary>A part that answers, whatever it says, works; unless it refuses because of its journal.</summary>
+    /// <summary>
+    /// Creates the health check for a component. Any response counts as healthy, except a reported problem (degraded) or a refusal caused by the component's
+    /// journal (unhealthy).
+    /// </summary>
     private static HealthCheckRegistration Part(string name, Type key, PeerOptions options) => Check(name, async (services, stop) =>
         {
             if (!services.GetRequiredService<IReadOnlyActorRegistry>().TryGet(key, out var part))
             {
-                return HealthCheckResult.Unhealthy("It was not started.");
+                return HealthCheckResult.Unhealthy("The component has not been started.");
             }
 
-            // Of sessions there are many: one that was never begun answers as well. In a cluster it may be at a member, without which the peer works.
+            // Sessions are sharded, and even a session that does not exist responds. In a cluster that session could live on another member, which the peer
+            // does not depend on, so probe the shard region instead.
             object question =
                 key != typeof(ActorKeys.Sessions) ? new CheckPart()
                 : options.Cluster is null ? new SessionCommands.Get(new SessionId("health"))
@@ -90,18 +94,18 @@ internal static class HealthChecks
         try
         {
             return await Task.Run(() => JournalAccess.WhyNotWritable(options, journal), stop).WaitAsync(LockTimeout, stop) is { } reason
-                ? HealthCheckResult.Unhealthy($"It cannot be written: {reason}")
+                ? HealthCheckResult.Unhealthy($"The journal is not writable: {reason}")
                 : HealthCheckResult.Healthy();
         }
         catch (TimeoutException)
         {
-            return HealthCheckResult.Unhealthy("It cannot be written: another program has it locked, or the disk does not answer.");
+            return HealthCheckResult.Unhealthy("The journal is not writable: another program has locked it, or the disk is not responding.");
         }
     }
 
     private static HealthCheckResult DiskOf(long free) =>
         free < DirectoryFindings.LeastFreeBytes
-            ? HealthCheckResult.Unhealthy($"The disk of the data directory has {free / 1024 / 1024} MiB left.")
+            ? HealthCheckResult.Unhealthy($"The data directory's disk has only {free / 1024 / 1024} MiB free.")
             : HealthCheckResult.Healthy();
 
     private sealed class Look(Func<CancellationToken, Task<HealthCheckResult>> look) : IHealthCheck
@@ -114,7 +118,7 @@ internal static class HealthChecks
             }
             catch (OperationCanceledException)
             {
-                return HealthCheckResult.Unhealthy($"It gives no answer within {CheckTimeout.TotalSeconds:0} s.");
+                return HealthCheckResult.Unhealthy($"The health check timed out after {CheckTimeout.TotalSeconds:0} s.");
             }
         }
     }

@@ -8,16 +8,16 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>Why peers do not see each other. Pure.</summary>
+/// <summary>Diagnoses connectivity problems between peers. This type does no I/O.</summary>
 internal static class NetworkFindings
 {
     private static readonly TimeSpan Tolerated = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Whether this machine's clock is right, by those of the connected peers: the middle one counts, so that one wrong clock among many says
-    /// nothing. Null when it is, or nobody can tell.
+    /// Checks the local clock against the median clock of the connected peers, so that a single wrong clock among many has no effect. Returns null if the skew
+    /// is tolerable or there are no samples.
     /// </summary>
-    /// <param name="ahead">How far each peer's clock is ahead of this machine's.</param>
+    /// <param name="ahead">The amount by which each peer's clock is ahead of the local clock.</param>
     public static Finding? Clock(IReadOnlyCollection<TimeSpan> ahead)
     {
         if (ahead.Count == 0 || ahead.Order().ElementAt(ahead.Count / 2) is var off && off.Duration() < Tolerated)
@@ -29,47 +29,47 @@ internal static class NetworkFindings
         return Findings.Broken(
             "clock",
             ahead.Count == 1
-                ? $"This machine's clock is {Text(off.Duration())} {place} that of the only connected peer, so each refuses what the other "
-                    + "signs, or takes it for old."
-                : $"This machine's clock is {Text(off.Duration())} {place} those of {ahead.Count} connected peers, so they refuse what it "
-                    + "signs, or take it for old.",
-            "Switch network time on, on Linux with 'timedatectl set-ntp true', and then restart the peer."
+                ? $"This machine's clock is {Text(off.Duration())} {place} the clock of the only connected peer, so the two peers reject each "
+                    + $"other's signed messages or treat them as stale."
+                : $"This machine's clock is {Text(off.Duration())} {place} the clocks of {ahead.Count} connected peers, so they reject this peer's "
+                    + $"signed messages or treat them as stale.",
+            "Enable network time synchronization (on Linux: 'timedatectl set-ntp true'), then restart the peer."
         );
     }
 
-    /// <summary>What is wrong with a bootstrap address whose last dial failed.</summary>
-    /// <param name="address">The address.</param>
-    /// <param name="failure">How.</param>
-    /// <param name="isAlone">Whether there is no other connection.</param>
+    /// <summary>Creates the finding for a bootstrap address whose last dial failed.</summary>
+    /// <param name="address">The bootstrap address.</param>
+    /// <param name="failure">The failure of the last dial.</param>
+    /// <param name="isAlone">Whether the peer has no other connections.</param>
     public static Finding Bootstrap(Multiaddr address, DialFailure failure, bool isAlone)
     {
         var port = address.ValueOf("tcp") ?? "?";
         var isApi = port == PeerOptions.DefaultApiPort.ToString(CultureInfo.InvariantCulture);
         var right = isApi
-            ? $"{port} is the usual port of a peer's local API: use the address that 'hyperspace status' shows there under listen, as a rule with port "
-                + $"{PeerOptions.DefaultPort}."
-            : $"Correct the port, which 'hyperspace status' shows there under listen; {PeerOptions.DefaultPort} is the usual one.";
+            ? $"{port} is the default port of the local API. "
+                + $"Use the address shown under 'listen' by 'hyperspace status' on that peer, usually with port {PeerOptions.DefaultPort}."
+            : $"Use the port shown under 'listen' by 'hyperspace status' on that peer (default: {PeerOptions.DefaultPort}).";
         var (why, remedy) = failure.Problem switch
         {
-            DialProblem.NobodyListens => ($"nobody listens on port {port} there", isApi ? right : $"Start that peer if it does not run. {right}"),
-            DialProblem.NoLibp2p => ($"what answers on port {port} is no peer", right),
-            DialProblem.NoAnswer => ("it does not answer", $"See that the machine is on, and that its firewall and its router let TCP port {port} in."),
-            DialProblem.UnknownName => ("its name has no IP address", "Correct the name, or see that this machine's DNS works."),
+            DialProblem.NobodyListens => ($"nothing is listening on port {port}", isApi ? right : $"Start that peer if it is not running. {right}"),
+            DialProblem.NoLibp2p => ($"the service on port {port} is not a libp2p peer", right),
+            DialProblem.NoAnswer => ("the host does not respond", $"Check that the machine is running and that its firewall and router allow inbound TCP port {port}."),
+            DialProblem.UnknownName => ("the host name does not resolve", "Correct the host name, or check this machine's DNS configuration."),
             DialProblem.AnotherPeer => (
-                $"another peer answers there, {failure.Answered}",
-                $"Ask its operator whether that is its id now, as after a new installation; if so, put /p2p/{failure.Answered} into the address."
+                $"a different peer ({failure.Answered}) is listening at that address",
+                $"Ask the operator whether the peer ID has changed, for example after a reinstall. If so, use /p2p/{failure.Answered} in the address."
             ),
-            _ => (failure.Reason.TrimEnd('.'), "Correct the address; 'hyperspace status' shows it there under listen."),
+            _ => (failure.Reason.TrimEnd('.'), "Use the address shown under 'listen' by 'hyperspace status' on that peer."),
         };
-        var problem = $"The bootstrap peer {address} cannot be reached: {why}.";
+        var problem = $"Cannot reach the bootstrap peer {address}: {why}.";
         return isAlone ? Findings.Broken("bootstrap", problem, remedy) : Findings.Warning("bootstrap", problem, remedy);
     }
 
-    /// <summary>What is wrong with the bootstrap peers together.</summary>
-    /// <param name="options">How the peer is set up.</param>
-    /// <param name="self">Who it is; null while it has no key.</param>
-    /// <param name="connected">Whom it is connected to.</param>
-    /// <param name="failureOf">How the last dial of an address failed.</param>
+    /// <summary>Checks all configured bootstrap peers.</summary>
+    /// <param name="options">The peer's configuration.</param>
+    /// <param name="self">The local peer ID, or null if the peer has no key yet.</param>
+    /// <param name="connected">The IDs of the connected peers.</param>
+    /// <param name="failureOf">A function that returns the failure of the last dial to an address, if any.</param>
     public static IEnumerable<Finding> Bootstrap(
         PeerOptions options,
         PeerId? self,
@@ -81,7 +81,7 @@ internal static class NetworkFindings
         {
             if (address.PeerId is { } peer && peer == self)
             {
-                yield return Findings.Warning("bootstrap", $"The bootstrap address {address} is this peer itself.", "Name another peer, or leave it out.");
+                yield return Findings.Warning("bootstrap", $"The bootstrap address {address} refers to this peer itself.", "Specify another peer, or remove the address.");
             }
             else if ((address.PeerId is null || !connected.Contains(address.PeerId)) && failureOf(address) is { } failure)
             {
@@ -93,17 +93,19 @@ internal static class NetworkFindings
         {
             yield return Findings.Warning(
                 "bootstrap",
-                "This peer is connected to no other, and has no bootstrap address.",
-                "Run 'hyperspace connect' with the address of a peer, as its 'hyperspace status' shows it under listen; "
-                    + "on a local network start both with --mdns."
+                "This peer has no connections and no bootstrap address.",
+                "Run 'hyperspace connect' with the address shown under 'listen' by 'hyperspace status' on another peer. "
+                    + "On a local network, start both peers with --mdns."
             );
         }
     }
 
-    /// <summary>Whether others can come to this peer; null when they can, need not, or too few have tried.</summary>
-    /// <param name="options">How the peer is set up.</param>
-    /// <param name="verdict">What others found.</param>
-    /// <param name="listening">Where it says that it can be reached.</param>
+    /// <summary>
+    /// Returns a finding if other peers cannot dial this peer. Returns null if the peer is reachable, does not need to be, or has too few probe results.
+    /// </summary>
+    /// <param name="options">The peer's configuration.</param>
+    /// <param name="verdict">The reachability determined by other peers' probes.</param>
+    /// <param name="listening">The addresses that the peer advertises.</param>
     public static Finding? Reach(PeerOptions options, Reachability verdict, IReadOnlyList<Multiaddr> listening)
     {
         if (verdict != Reachability.Private || options.Profile == PeerProfile.Light || listening.Any(a => a.IsRelayed))
@@ -112,17 +114,17 @@ internal static class NetworkFindings
         }
 
         var port = listening.Select(a => a.ValueOf("tcp")).FirstOrDefault(p => p is not null);
-        const string Problem = "Others cannot dial this peer: it is behind a NAT or a firewall";
+        const string Problem = "Other peers cannot dial this peer because it is behind a NAT or firewall";
         return options.Relays.Count == 0
             ? Findings.Warning(
                 "reach",
                 $"{Problem}.",
-                $"Forward TCP port {port} to this machine in the router, or start the peer with --relay and the address of a relay."
+                $"Forward TCP port {port} on your router to this machine, or start the peer with --relay and the address of a relay."
             )
             : Findings.Broken(
                 "reach",
-                $"{Problem}, and none of its relays takes it.",
-                "See that the addresses of --relay are right and that these peers run with --profile relay."
+                $"{Problem}, and none of its relays has accepted a reservation.",
+                "Check that the --relay addresses are correct and that those peers run with --profile relay."
             );
     }
 

@@ -10,7 +10,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>Looks at the peer of this process for what <c>hyperspace doctor</c> tells.</summary>
+/// <summary>Diagnoses the peer that runs in this process, for <c>hyperspace doctor</c>.</summary>
 internal sealed class PeerDiagnosis(
     PeerOptions options,
     PeerIdentity identity,
@@ -24,10 +24,10 @@ internal sealed class PeerDiagnosis(
     private static readonly TimeSpan Slow = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ServersTimeout = TimeSpan.FromSeconds(8);
 
-    // What has a check of its own here.
+    // These components have dedicated checks below, so their health results are skipped.
     private static readonly string[] LookedAt = ["disk", "tools"];
 
-    /// <summary>All that is not as it should be.</summary>
+    /// <summary>Runs all checks and returns the problems found.</summary>
     public async Task<Client.Api.Diagnosis> LookAsync(CancellationToken cancellationToken)
     {
         var parts = health.LookAsync();
@@ -40,7 +40,7 @@ internal sealed class PeerDiagnosis(
         return Findings.Of(
             [
                 .. known,
-                // Nothing is said of what nobody could tell.
+                // List a check as performed only if it had data to evaluate.
                 .. clocks.Count == 0 ? [] : (string[])["clock"],
                 .. reach == Reachability.Unknown ? [] : (string[])["reach"],
                 .. options.Chains.Count == 0 ? [] : (string[])["chain"],
@@ -58,40 +58,42 @@ internal sealed class PeerDiagnosis(
         );
     }
 
-    /// <summary>What is wrong with an MCP server; null when nothing is.</summary>
+    /// <summary>Returns the finding for an MCP server, or null if the server has no problem.</summary>
     internal static Finding? Of(McpServerStatus server) =>
         server switch
         {
             { WantsCredentials: true } => Findings.Broken(
                 "mcp",
-                $"The MCP server '{server.Name}' refuses its credentials; as a rule its token has expired.",
-                "Run 'hyperspace tools import' again with its new token in --header or --env, and with the same --tool."
+                $"MCP server '{server.Name}' rejected the configured credentials. The token has probably expired.",
+                "Run 'hyperspace tools import' again with a new token in --header or --env and the same --tool options."
             ),
             { Problem: { } problem } => Findings.Broken(
                 "mcp",
-                $"The MCP server '{server.Name}' cannot be used, and so its tools: {problem}",
-                "Run its command by hand, or open its address, to see what it says; if they have changed, run 'hyperspace tools import' again."
+                $"MCP server '{server.Name}' and its tools are unavailable: {problem}",
+                "Run the server's command manually or open its URL to see the error. "
+                    + "If the command or URL has changed, run 'hyperspace tools import' again."
             ),
             { StartingFor: { } since } when since > Slow => Findings.Warning(
                 "mcp",
-                $"The MCP server '{server.Name}' has been starting for {since.TotalSeconds:0} s.",
-                "Wait if npx or uvx downloads it for the first time; else run its command by hand to see what it waits for."
+                $"MCP server '{server.Name}' has been starting for {since.TotalSeconds:0} s.",
+                "Wait if npx or uvx is downloading the server for the first time. Otherwise, run the server's command manually to see why it is blocked."
             ),
             _ => null,
         };
 
     private static Finding Of(KeyValuePair<string, PartHealth> part, bool isJournalDown)
     {
-        var problem = $"The part '{part.Key}' is {part.Value.Status}: {part.Value.Reason}";
+        var problem = $"Component '{part.Key}' is {part.Value.Status}: {part.Value.Reason}";
 
-        // The other parts wait for the journals, and a restart would not help them.
+        // If a journal is down, the other components are blocked on it and a restart would not help.
         return isJournalDown
             ? Findings.Broken(
                 "parts",
                 problem,
-                "End the program that has the database open, or see that the disk works, or that PostgreSQL runs; the peer then goes on by itself."
+                "Close any program that has the database open, and check that the disk works or that PostgreSQL is running. "
+                    + "The peer then recovers automatically."
             )
-            : Findings.Broken("parts", problem, "Look into the log with 'hyperspace logs'; if it stays so for a minute, restart the peer.");
+            : Findings.Broken("parts", problem, "Check the log with 'hyperspace logs'. If the problem lasts more than a minute, restart the peer.");
     }
 
     private async Task<IEnumerable<Finding>> ServersAsync(CancellationToken cancellationToken)
@@ -103,7 +105,7 @@ internal sealed class PeerDiagnosis(
         }
         catch (JsonRpcException e)
         {
-            return [Findings.FromMessage("mcp", $"The tools of this peer give no answer. {e.Message}", "Restart the peer.")];
+            return [Findings.FromMessage("mcp", $"The peer's tool registry is not responding. {e.Message}", "Restart the peer.")];
         }
     }
 }

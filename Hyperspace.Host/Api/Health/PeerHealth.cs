@@ -5,16 +5,18 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Hyperspace.Host.Api.Health;
 
 /// <summary>
-/// How the peer does, part by part, each asked itself. Strangers on this machine may ask without a token: all who ask within a second share one
-/// look, and it tells no secrets.
+/// Reports a peer's health by probing each component. Any local process may request the report without a token, so the report is cached for one second and
+/// contains no secrets.
 /// </summary>
-/// <param name="services">Has the <see cref="HealthCheckService"/>, which is not to be made before the peer has started: it needs the actors.</param>
-/// <param name="time">The time.</param>
+/// <param name="services">
+/// The provider of the <see cref="HealthCheckService"/>. That service needs the actors, so it must not be resolved before the peer has started.
+/// </param>
+/// <param name="time">The time provider.</param>
 internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
 
-    // By then sharding has started: what waits for it is warned about.
+    // Gives sharding time to start. Messages that have to wait for sharding cause warnings in the log.
     private static readonly TimeSpan StartupDelay = TimeSpan.FromSeconds(1);
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -25,14 +27,14 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
     /// <summary>Whether the peer has started.</summary>
     public bool HasStarted => _started.Task.IsCompleted;
 
-    /// <summary>The peer has started.</summary>
+    /// <summary>Marks the peer as started.</summary>
     public void Started()
     {
         _startedAt = time.GetTimestamp();
         _started.TrySetResult();
     }
 
-    /// <summary>Waits for the start; false when it takes longer.</summary>
+    /// <summary>Waits for the peer to start. Returns false if the timeout elapses first.</summary>
     public async Task<bool> StartsWithinAsync(TimeSpan wait, CancellationToken cancellationToken)
     {
         if (!HasStarted && wait > TimeSpan.Zero)
@@ -43,10 +45,10 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
         return HasStarted;
     }
 
-    /// <summary>Whether what <see cref="LookAsync"/> gave says that no part is down.</summary>
+    /// <summary>Returns whether no component is down in a report from <see cref="LookAsync"/>.</summary>
     public static bool IsUp(Client.Api.Health health) => health.Status is "ok" or "degraded";
 
-    /// <summary>How each part does, and the whole as its worst part.</summary>
+    /// <summary>Returns the health of each component. The overall status is that of the least healthy component.</summary>
     public async Task<Client.Api.Health> LookAsync()
     {
         if (!HasStarted)

@@ -6,28 +6,28 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>Whether a peer that does not run could listen where it should.</summary>
+/// <summary>Checks that a stopped peer could bind its configured ports.</summary>
 internal static class PortFindings
 {
     private const string Listening = "0A";
 
-    /// <summary>The API's port; null when it is free.</summary>
+    /// <summary>Returns a finding if the API port cannot be bound, or null otherwise.</summary>
     public static Finding? Api(int port) =>
         port == 0 || WhyNot(IPAddress.Loopback, port) is not { } why
             ? null
             : Findings.Broken(
                 "ports",
-                $"The API's port {port} cannot be used: {why.Problem}.",
-                $"{why.Remedy} the peer with another --api-port; 0 picks a free one."
+                $"Cannot use API port {port}: {why.Problem}.",
+                $"{why.Remedy} the peer with a different --api-port (0 selects a free port)."
             );
 
-    /// <summary>An address that other peers are to find it at; null when it is free, or no TCP port of this machine.</summary>
+    /// <summary>Returns a finding if a listen address cannot be bound. Returns null if the port is free or the address is not a local TCP port.</summary>
     public static Finding? Listen(Multiaddr address) =>
         (address.ValueOf("ip4") ?? address.ValueOf("ip6")) is { } ip
         && int.TryParse(address.ValueOf("tcp"), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
         && port != 0
         && WhyNot(IPAddress.Parse(ip), port) is { } why
-            ? Findings.Broken("ports", $"The peer cannot listen on {address}: {why.Problem}.", $"{why.Remedy} the peer with another --listen.")
+            ? Findings.Broken("ports", $"Cannot listen on {address}: {why.Problem}.", $"{why.Remedy} the peer with a different --listen address.")
             : null;
 
     private static (string Problem, string Remedy)? WhyNot(IPAddress address, int port)
@@ -41,7 +41,7 @@ internal static class PortFindings
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
-            return (WhoHas(port) is { } program ? $"{program} has it" : "another program has it", "End that program, or start");
+            return (WhoHas(port) is { } program ? $"the port is in use by {program}" : "the port is in use by another program", "Stop that program, or start");
         }
         catch (SocketException e)
         {
@@ -49,7 +49,9 @@ internal static class PortFindings
         }
     }
 
-    /// <summary>The program that listens on a port, where the system tells (Linux, for one's own processes).</summary>
+    /// <summary>
+    /// Returns the program that listens on a port, or null if it cannot be determined. Works only on Linux and for the current user's processes.
+    /// </summary>
     internal static string? WhoHas(int port)
     {
         var sockets = ((string[])["/proc/net/tcp", "/proc/net/tcp6"])
@@ -77,7 +79,7 @@ internal static class PortFindings
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // It has ended, or is somebody else's.
+            // The process has exited or belongs to another user.
             return [];
         }
     }

@@ -11,33 +11,32 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Host.Api.Health;
 
 /// <summary>
-/// Looks at what a peer needs that does not run or does not start. Its bootstrap peers are dialled by a bare libp2p peer with a key of its own, which also
-/// reads their clocks.
+/// Diagnoses a peer that is stopped or fails to start. A minimal libp2p host with a temporary key dials the bootstrap peers and reads their clocks.
 /// </summary>
-/// <param name="dataDirectory">The peer's.</param>
-/// <param name="settings">How it would be started.</param>
-/// <param name="freeSpace">Tells what disks have left.</param>
+/// <param name="dataDirectory">The peer's data directory.</param>
+/// <param name="settings">A function that returns the settings that the peer would start with.</param>
+/// <param name="freeSpace">A function that returns the free disk space for a directory.</param>
 internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptions Options, int ApiPort)> settings, FreeSpace freeSpace)
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan ClockTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
-    // What could be looked at: of the rest nothing is said.
+    // The checks that actually ran. The diagnosis does not mention the others.
     private readonly List<string> _checked = ["peer"];
 
-    /// <summary>All that is not as it should be.</summary>
+    /// <summary>Runs all checks and returns the problems found.</summary>
     public async Task<Client.Api.Diagnosis> LookAsync(CancellationToken cancellationToken)
     {
         if (!Directory.Exists(dataDirectory) && !File.Exists(dataDirectory))
         {
-            return Findings.Of(_checked, [NoPeer($"No peer was ever started on {dataDirectory}.")]);
+            return Findings.Of(_checked, [NoPeer($"No peer has ever been started on {dataDirectory}.")]);
         }
 
         _checked.Add("permission");
         if (DirectoryFindings.Permission(dataDirectory) is { } closed)
         {
-            // Whether a peer runs there can't be seen.
+            // Without write access, the directory lock cannot be tested to see whether a peer is running.
             return Findings.Of(_checked, [closed]);
         }
 
@@ -48,8 +47,9 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
                 [
                     Findings.Broken(
                         "peer",
-                        $"A peer has {dataDirectory} locked and does not answer: it is starting, stopping, or it hangs.",
-                        "Wait a moment and ask again; if it stays so, 'hyperspace logs' may say why, and ending the process frees the directory."
+                        $"A peer has locked {dataDirectory} but is not responding. The peer is starting, stopping or hung.",
+                        "Wait a moment and try again. If the problem persists, check 'hyperspace logs', then terminate the process to release the "
+                            + "directory."
                     ),
                 ]
             );
@@ -58,7 +58,7 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         _checked.AddRange(["disk", "keys", "journals", "settings"]);
         List<Finding?> findings =
         [
-            NoPeer($"No peer runs on {dataDirectory}{LastWords()}."),
+            NoPeer($"No peer is running on {dataDirectory}{LastWords()}."),
             DirectoryFindings.Disk(dataDirectory, freeSpace(dataDirectory)),
             DirectoryFindings.Keys(dataDirectory),
             .. DirectoryFindings.Journals(dataDirectory),
@@ -76,7 +76,7 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         }
         catch (CommandException e)
         {
-            findings.Add(Findings.FromMessage("settings", e.Message, "Correct it, and start the peer again."));
+            findings.Add(Findings.FromMessage("settings", e.Message, "Correct the setting and start the peer again."));
         }
 
         return Findings.Of(_checked, findings);
@@ -86,9 +86,9 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         Findings.Broken(
             "peer",
             problem,
-            // A process of a cluster may stand by, and can't be detached.
-            $"Start it with 'hyperspace start {(DirectoryFindings.HasDatabase(dataDirectory) ? "" : "--detach ")}--data {dataDirectory}', "
-                + "or name another directory with --data."
+            // A cluster process may become a follower, so it cannot use --detach.
+            $"Start the peer with 'hyperspace start {(DirectoryFindings.HasDatabase(dataDirectory) ? "" : "--detach ")}--data {dataDirectory}', or "
+                + $"specify another directory with --data."
         );
 
     private bool IsTaken()
@@ -104,12 +104,12 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         }
     }
 
-    /// <summary>A peer in the background that failed said why at last.</summary>
+    /// <summary>Returns a message suffix that quotes the last line of the background log if that line is an error, or an empty string otherwise.</summary>
     private string LastWords()
     {
         var log = Path.Combine(dataDirectory, BackgroundFiles.LogFileName);
         return File.Exists(log) && File.ReadLines(log).LastOrDefault(line => line.Length > 0) is { } last && last.StartsWith("Error", StringComparison.Ordinal)
-            ? $"; its log ends with \"{last.TrimEnd('.')}\""
+            ? $". The log ends with \"{last.TrimEnd('.')}\""
             : "";
     }
 
@@ -132,7 +132,7 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
             .. options.Bootstrap.Count == 0 ? [] : (string[])["bootstrap"],
         ]);
 
-        // Without bootstrap peers nothing can be said here: the peer may know others from earlier.
+        // Having no bootstrap peers is not reported here, because the peer may have saved addresses from earlier runs.
         return
         [
             NetworkFindings.Clock([.. network.ClockDifferences().Values]),
@@ -150,7 +150,7 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
         }
         catch (Exception e) when (e is IOException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
-            // The switch remembers why.
+            // The switch records the failure, which is read later through LastFailureOf.
         }
     }
 
@@ -167,13 +167,13 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
                     && members.Any(member => member is { IsActive: true, IsSilent: false } && member.Host == Environment.MachineName)
                 )
                 {
-                    // That process has the ports by right, and this one would stand by.
+                    // The leader on this machine legitimately holds the ports, and this process would start as a follower.
                     return [];
                 }
             }
             catch (DatabaseException e)
             {
-                return [Findings.Broken("database", e.Message, "The peer starts only when it can use its database.")];
+                return [Findings.Broken("database", e.Message, "Make the database available. The peer cannot start without it.")];
             }
         }
 

@@ -4,10 +4,10 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>What a peer does that takes long, as the API has it.</summary>
+/// <summary>Converts a peer's long-running operations to their API representation.</summary>
 internal static class Underway
 {
-    /// <summary>What a peer does now.</summary>
+    /// <summary>Returns the peer's long-running operations that are currently in progress.</summary>
     public static IReadOnlyList<Dto.LongWork> Of(ActorSystem peer) =>
         [
             .. BackgroundWork
@@ -21,7 +21,7 @@ internal static class Underway
                 )),
         ];
 
-    /// <summary>In words, as the log has them.</summary>
+    /// <summary>Formats long-running operations in the same way as the log.</summary>
     public static string InWords(IEnumerable<Dto.LongWork> underway) =>
         string.Join("; ", underway.Select(work => new WorkProgress(work.What, work.Done, work.Total, work.Said ?? "", TimeSpan.FromSeconds(work.Seconds))));
 }

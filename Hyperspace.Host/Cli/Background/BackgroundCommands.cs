@@ -6,7 +6,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Background;
 
-/// <summary>Verbs for a peer that runs in the background: <c>stop</c>, <c>logs</c>, <c>connect</c>.</summary>
+/// <summary>The <c>stop</c>, <c>logs</c> and <c>connect</c> commands for a peer that runs in the background.</summary>
 internal static class BackgroundCommands
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
@@ -15,15 +15,15 @@ internal static class BackgroundCommands
     public static IEnumerable<Command> All() => [Stop(), Logs(), Connect()];
 
     private static Command Stop() =>
-        new Command("stop", "Stop the running peer in order.").Does(
+        new Command("stop", "Stop the peer gracefully.").Does(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
                 if (Path.Combine(data, ApiPort.StandbyFileName) is var standby && File.Exists(standby))
                 {
-                    // Its API is that of another process, which would stop.
+                    // A follower forwards API calls to the leader, so node.stop would stop the leader.
                     var process = await File.ReadAllTextAsync(standby, cancellationToken);
-                    throw new CommandException($"The process of {data} stands by, and another one runs the peer. To end this one, end process {process}.");
+                    throw new CommandException($"The process on {data} is a follower, and this command would stop the leader. To stop the follower, terminate process {process}.");
                 }
 
                 using (var client = ApiClient.ForDataDirectory(data))
@@ -31,7 +31,7 @@ internal static class BackgroundCommands
                     await client.CallAsync("node.stop", null, cancellationToken);
                 }
 
-                // The peer's last deed is to remove the file.
+                // The peer deletes the URL file as the last step of its shutdown.
                 using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
                 limit.CancelAfter(StopTimeout);
                 try
@@ -43,7 +43,7 @@ internal static class BackgroundCommands
                 }
                 catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
                 {
-                    throw new CommandException($"The peer was told to stop and still runs after {StopTimeout.TotalSeconds} s; 'hyperspace logs' may say why.");
+                    throw new CommandException($"The peer is still running {StopTimeout.TotalSeconds} s after the stop request. Run 'hyperspace logs' for details.");
                 }
 
                 if (!parsed.GetValue(CommonOptions.Json))
@@ -57,15 +57,15 @@ internal static class BackgroundCommands
 
     private static Command Logs()
     {
-        var follow = new Option<bool>("--follow", "-f") { Description = "Go on with what comes." };
-        var lines = new Option<int>("--lines", "-n") { Description = "Print so many of the last lines.", DefaultValueFactory = _ => 100 };
-        return new Command("logs", "Print what a peer in the background has said.") { follow, lines }.Does(
+        var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new lines as they are logged." };
+        var lines = new Option<int>("--lines", "-n") { Description = "The number of lines to show from the end of the log.", DefaultValueFactory = _ => 100 };
+        return new Command("logs", "Show the background peer's log.") { follow, lines }.Does(
             async (parsed, cancellationToken) =>
             {
                 var path = Path.Combine(parsed.GetValue(CommonOptions.Data)!.FullName, BackgroundFiles.LogFileName);
                 if (!File.Exists(path))
                 {
-                    throw new CommandException($"There is no {path}: only a peer that was started with 'hyperspace start --detach' writes one.");
+                    throw new CommandException($"Log file {path} not found. Only a peer started with 'hyperspace start --detach' writes a log file.");
                 }
 
                 await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
@@ -98,8 +98,8 @@ internal static class BackgroundCommands
 
     private static Command Connect()
     {
-        var address = new Argument<string>("MULTIADDR") { Description = "Of the other peer, as its 'hyperspace status' tells under listen." };
-        return new Command("connect", "Connect to another peer; it is remembered.") { address }.Asks(
+        var address = new Argument<string>("MULTIADDR") { Description = "The other peer's address, as shown under 'listen' by 'hyperspace status' on that peer." };
+        return new Command("connect", "Connect to another peer and save its address.") { address }.Asks(
             (parsed, client, ct) => client.CallAsync("node.connect", new() { ["multiaddr"] = parsed.GetValue(address) }, ct),
             result => Console.Out.WriteLine($"Connected to {result!["peerId"]}.")
         );

@@ -10,15 +10,15 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Host.Cli.Backups;
 
-/// <summary>What a backup is of.</summary>
-/// <param name="Version">Of the archive's form.</param>
-/// <param name="PeerId">Whose it is.</param>
-/// <param name="CreatedAt">When it was begun.</param>
+/// <summary>The manifest of a backup archive, which identifies the peer and the time of the backup.</summary>
+/// <param name="Version">The version of the archive format.</param>
+/// <param name="PeerId">The ID of the peer that was backed up.</param>
+/// <param name="CreatedAt">The time at which the backup started.</param>
 internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset CreatedAt);
 
 /// <summary>
-/// A data directory in a ZIP archive: keys, settings and databases. Each database is copied as it is at one moment, by SQLite's online backup, so the
-/// peer may run and write meanwhile; the payments come last, so that no money is missing that the rest speaks of.
+/// Backs up a data directory (keys, settings and databases) to a ZIP archive and restores it. Each database is snapshotted with SQLite's online backup, so the
+/// peer can keep running and writing. The payments database is copied last, so that it contains every payment that the other databases refer to.
 /// </summary>
 internal static class Backup
 {
@@ -42,22 +42,22 @@ internal static class Backup
         "peers",
     ];
 
-    /// <summary>The folder of the Agent Protocol's threads, a file each.</summary>
+    /// <summary>The folder that stores Agent Protocol threads, one file per thread.</summary>
     private const string Threads = "threads/";
     private const string Copies = ".backup-";
     private static readonly string[] Databases = ["prices.db", "matrix.db", "learning.db", "memory.db", "journal.db", "payments.db"];
 
-    /// <summary>Writes the backup of a data directory, whose peer may run.</summary>
-    /// <param name="dataDirectory">The directory.</param>
-    /// <param name="archive">Receives the archive; need not seek.</param>
-    /// <param name="tell">Receives the name and the bytes of each file before it is copied.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="CommandException">There is no peer's data, or it cannot be read.</exception>
+    /// <summary>Writes a backup of a data directory. The peer may be running.</summary>
+    /// <param name="dataDirectory">The data directory to back up.</param>
+    /// <param name="archive">The stream to write the archive to. The stream does not need to be seekable.</param>
+    /// <param name="tell">A callback that receives each file's name and size in bytes before the file is copied.</param>
+    /// <param name="cancellationToken">A token that cancels the backup.</param>
+    /// <exception cref="CommandException">The directory contains no peer, or its data cannot be read.</exception>
     public static async Task<BackupManifest> WriteAsync(string dataDirectory, Stream archive, Action<string, long> tell, CancellationToken cancellationToken)
     {
         if (!File.Exists(Path.Combine(dataDirectory, Identity)))
         {
-            throw new CommandException($"There is no peer in {dataDirectory}; name its directory with --data.");
+            throw new CommandException($"No peer found in {dataDirectory}. Specify the peer's data directory with --data.");
         }
 
         var manifest = new BackupManifest(Version, PeerOf(dataDirectory), TimeProvider.System.GetUtcNow());
@@ -91,7 +91,7 @@ internal static class Backup
         }
         catch (SqliteException e)
         {
-            throw new CommandException($"A database in {dataDirectory} cannot be read: {e.Message} 'hyperspace doctor' tells which.");
+            throw new CommandException($"Cannot read a database in {dataDirectory}: {e.Message} Run 'hyperspace doctor' to identify the database.");
         }
         finally
         {
@@ -99,12 +99,12 @@ internal static class Backup
         }
     }
 
-    /// <summary>Makes a data directory of a backup.</summary>
-    /// <param name="archive">The archive; must seek.</param>
-    /// <param name="dataDirectory">Where; empty or not there.</param>
-    /// <param name="tell">Receives the name and the bytes of each file before it is written.</param>
-    /// <param name="cancellationToken">Ends it; the directory then is as it was.</param>
-    /// <exception cref="CommandException">The directory is in use or not empty, or the archive is none or damaged.</exception>
+    /// <summary>Restores a backup into a data directory.</summary>
+    /// <param name="archive">The stream to read the archive from. The stream must be seekable.</param>
+    /// <param name="dataDirectory">The target directory, which must be empty or not exist.</param>
+    /// <param name="tell">A callback that receives each file's name and size in bytes before the file is written.</param>
+    /// <param name="cancellationToken">A token that cancels the restore and leaves the directory unchanged.</param>
+    /// <exception cref="CommandException">The directory is in use or not empty, or the archive is not a valid backup.</exception>
     public static async Task<BackupManifest> RestoreAsync(Stream archive, string dataDirectory, Action<string, long> tell, CancellationToken cancellationToken)
     {
         using var target = new UnfilledDirectory(dataDirectory, [.. Files, .. Databases, Path.TrimEndingDirectorySeparator(Threads)]);
@@ -120,7 +120,7 @@ internal static class Backup
 
             if (!File.Exists(Path.Combine(target.Folder, Identity)) || PeerOf(target.Folder) != manifest.PeerId)
             {
-                throw new CommandException("The backup's keys are not those of the peer that it names; take another backup.");
+                throw new CommandException("The keys in the backup do not match the peer ID in its manifest. Use another backup.");
             }
 
             target.Fill();
@@ -128,11 +128,11 @@ internal static class Backup
         }
         catch (Exception e) when (e is InvalidDataException or JsonException)
         {
-            throw new CommandException($"This is no backup that can be read: {e.Message}");
+            throw new CommandException($"Invalid backup archive: {e.Message}");
         }
     }
 
-    // A thread's file lies in its folder and nowhere else, whatever an archive says.
+    // Prevents path traversal: a thread file is only ever extracted into the threads folder.
     private static bool IsKnown(string name) =>
         Files.Contains(name)
         || Databases.Contains(name)
@@ -145,12 +145,12 @@ internal static class Backup
 
     private static async Task<BackupManifest> ReadManifestAsync(ZipArchive zip, CancellationToken cancellationToken)
     {
-        await using var entry = await (zip.GetEntry(ManifestName) ?? throw new InvalidDataException($"it has no {ManifestName}.")).OpenAsync(cancellationToken);
+        await using var entry = await (zip.GetEntry(ManifestName) ?? throw new InvalidDataException($"{ManifestName} is missing.")).OpenAsync(cancellationToken);
         return await JsonSerializer.DeserializeAsync<BackupManifest>(entry, JsonSerializerOptions.Web, cancellationToken) switch
         {
             { Version: Version, PeerId: not null } known => known,
-            { Version: > Version } newer => throw new InvalidDataException($"it is of version {newer.Version}, which a newer program has made."),
-            _ => throw new InvalidDataException($"its {ManifestName} is damaged."),
+            { Version: > Version } newer => throw new InvalidDataException($"format version {newer.Version} requires a newer version of Hyperspace."),
+            _ => throw new InvalidDataException($"{ManifestName} is corrupt."),
         };
     }
 
@@ -164,7 +164,7 @@ internal static class Backup
         to.Flush(flushToDisk: true);
     }
 
-    /// <summary>A backup that was killed left its copies behind.</summary>
+    /// <summary>Deletes snapshot folders that killed backups left behind more than a day ago.</summary>
     private static void DeleteAbandoned(string dataDirectory)
     {
         foreach (
@@ -175,7 +175,7 @@ internal static class Backup
         }
     }
 
-    /// <summary>A copy of a database as it is now, in one file.</summary>
+    /// <summary>Creates a single-file snapshot of a database and returns its path.</summary>
     private static string CopyOf(string database, string folder)
     {
         var copy = Path.Combine(folder, Path.GetFileName(database));

@@ -6,10 +6,10 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Backups;
 
-/// <summary><c>hyperspace backup</c> and <c>hyperspace restore</c>.</summary>
+/// <summary>The <c>hyperspace backup</c> and <c>hyperspace restore</c> commands.</summary>
 internal static class BackupCommands
 {
-    /// <summary>Standard output or input instead of a file, for a program that encrypts.</summary>
+    /// <summary>The file name that selects standard output or standard input, for example to pipe the archive through an encryption tool.</summary>
     private const string Pipe = "-";
 
     private const long Megabyte = 1_000_000;
@@ -20,9 +20,9 @@ internal static class BackupCommands
     {
         var file = new Argument<string>("FILE")
         {
-            Description = "The archive to write, which must not exist; - for standard output, as for a program that encrypts it.",
+            Description = "The archive to create; must not exist. Use - to write to standard output, for example to pipe into an encryption tool.",
         };
-        return new Command("backup", "Write keys, settings and databases of a peer into one file, while it runs.") { file }.Does(
+        return new Command("backup", "Back up a peer's keys, settings and databases to one file. The peer can keep running.") { file }.Does(
             async (parsed, cancellationToken) =>
             {
                 var (data, target) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
@@ -33,7 +33,7 @@ internal static class BackupCommands
                     return 0;
                 }
 
-                // Whole or not at all.
+                // Write to a temporary file and rename it, so that the target is never a partial archive.
                 var unfinished = Path.GetFullPath(target) + ".unfinished";
                 BackupManifest manifest;
                 try
@@ -48,7 +48,7 @@ internal static class BackupCommands
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
-                    throw new CommandException($"The backup could not be written: {e.Message}");
+                    throw new CommandException($"Cannot write the backup: {e.Message}");
                 }
                 finally
                 {
@@ -62,8 +62,8 @@ internal static class BackupCommands
                     parsed,
                     manifest,
                     target,
-                    $"{target} has the backup of {manifest.PeerId}{JournalsElsewhere(data)}. "
-                        + "It holds the keys of its money: only you can read the file, and whoever copies it must keep it so."
+                    $"Wrote {target}, a backup of {manifest.PeerId}{JournalsElsewhere(data)}. "
+                        + $"The file contains the keys to the peer's funds and is readable only by you. Keep every copy private."
                 );
                 return 0;
             }
@@ -72,8 +72,8 @@ internal static class BackupCommands
 
     private static Command Restore()
     {
-        var file = new Argument<string>("FILE") { Description = "The archive; - for standard input." };
-        return new Command("restore", "Make the data directory of a peer anew from a backup.") { file }.Does(
+        var file = new Argument<string>("FILE") { Description = "The archive to restore. Use - to read from standard input." };
+        return new Command("restore", "Restore a peer's data directory from a backup.") { file }.Does(
             async (parsed, cancellationToken) =>
             {
                 var (data, source) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
@@ -85,14 +85,14 @@ internal static class BackupCommands
                         parsed,
                         manifest,
                         source,
-                        $"{data} has {manifest.PeerId} as of {manifest.CreatedAt:u}. "
-                            + "Start it only if the peer that the backup is of runs nowhere else: two with the same keys spend the same money."
+                        $"Restored {manifest.PeerId} to {data} from the backup of {manifest.CreatedAt:u}. Before you start it, make sure that the "
+                            + $"original peer is not running anywhere else: two peers with the same keys spend the same funds."
                     );
                     return 0;
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
-                    throw new CommandException($"The backup could not be restored: {e.Message}");
+                    throw new CommandException($"Cannot restore the backup: {e.Message}");
                 }
             }
         );
@@ -101,7 +101,7 @@ internal static class BackupCommands
     private static string JournalsElsewhere(string dataDirectory)
     {
         var mark = Path.Combine(dataDirectory, DatabaseOptions.MarkFile);
-        return File.Exists(mark) ? $" without its journals, and so without its money: back up {File.ReadAllText(mark)} with pg_dump" : "";
+        return File.Exists(mark) ? $" that excludes its journals and therefore its payment records (back up {File.ReadAllText(mark)} with pg_dump)" : "";
     }
 
     private static FileStreamOptions OwnerOnly()
@@ -115,7 +115,7 @@ internal static class BackupCommands
         return options;
     }
 
-    /// <summary>An archive is read from its end.</summary>
+    /// <summary>Copies standard input to a temporary file, because a ZIP archive is read from its end and needs a seekable stream.</summary>
     private static async Task<Stream> BufferAsync(CancellationToken cancellationToken)
     {
         var options = OwnerOnly();
@@ -127,7 +127,7 @@ internal static class BackupCommands
         return buffer;
     }
 
-    /// <summary>Large files take a while, and people wait.</summary>
+    /// <summary>Prints the name and size of a large file to the terminal, because copying the file takes noticeable time.</summary>
     private static void Tell(string file, long bytes)
     {
         if (!Console.IsErrorRedirected && bytes > Megabyte)

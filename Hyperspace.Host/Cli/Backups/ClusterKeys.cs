@@ -11,15 +11,15 @@ using Hyperspace.Host.Endpoints.Remoting;
 
 namespace Hyperspace.Host.Cli.Backups;
 
-/// <summary>What another process of a peer needs of its data directory, in one file.</summary>
-/// <param name="Version">Of this form.</param>
-/// <param name="PeerId">Whose it is.</param>
-/// <param name="Files">The files by their names.</param>
+/// <summary>The key files that another process of the same peer needs from the data directory, bundled into one export file.</summary>
+/// <param name="Version">The version of the export format.</param>
+/// <param name="PeerId">The ID of the peer that owns the keys.</param>
+/// <param name="Files">The file contents, by file name.</param>
 internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictionary<string, byte[]> Files)
 {
     private const int Current = 1;
 
-    // The identity comes last: a directory without it is no peer's yet.
+    // identity.key is written last, because a directory without it does not count as a peer's data directory.
     private static readonly string[] Names =
     [
         "wallet.key",
@@ -35,16 +35,17 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         "identity.key",
     ];
 
-    /// <summary>Reads them from a data directory, whose peer may run, or may never have been started: then the keys are made.</summary>
-    /// <exception cref="CommandException">There is no peer, or its keys can't be used.</exception>
+    /// <summary>Reads the keys from a data directory. The peer may be running. If the peer has never been started, the missing keys are created.</summary>
+    /// <exception cref="CommandException">The directory contains no peer, or its keys are unusable.</exception>
     public static ClusterKeys Read(string dataDirectory)
     {
         if (!IdentityStore.IsIn(dataDirectory))
         {
-            throw new CommandException($"There is no peer in {dataDirectory}; name its directory with --data.");
+            throw new CommandException($"No peer found in {dataDirectory}. Specify the peer's data directory with --data.");
         }
 
-        // Processes that made their own later could not read each other's notes, nor would each other's clients know them.
+        // Create the shared keys now. If each process generated its own later, the processes could not decrypt each other's notes, and clients of one process
+        // would not recognize the others.
         try
         {
             SharedKeys.Make(dataDirectory);
@@ -53,7 +54,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new CommandException($"The keys in {dataDirectory} cannot be used: {e.Message}");
+            throw new CommandException($"Cannot use the keys in {dataDirectory}: {e.Message}");
         }
 
         return new ClusterKeys(
@@ -65,8 +66,8 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         );
     }
 
-    /// <summary>Reads them from an exported file.</summary>
-    /// <exception cref="CommandException">It is none.</exception>
+    /// <summary>Parses the contents of an export file.</summary>
+    /// <exception cref="CommandException">The contents are not a valid export file.</exception>
     public static ClusterKeys Parse(ReadOnlySpan<byte> text)
     {
         try
@@ -75,22 +76,22 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
             {
                 { Version: Current, PeerId: not null, Files: { } files } keys when files.ContainsKey(Names[^1]) => keys,
                 { Version: > Current } newer => throw new CommandException(
-                    $"A newer program has written this file, in its form {newer.Version}; update this one."
+                    $"The file has format version {newer.Version}, which requires a newer version of Hyperspace. Update this installation."
                 ),
-                _ => throw new CommandException("This is no file of 'hyperspace cluster export'."),
+                _ => throw new CommandException("Invalid key file: expected a file created by 'hyperspace cluster export'."),
             };
         }
         catch (JsonException)
         {
-            throw new CommandException("This is no file of 'hyperspace cluster export'.");
+            throw new CommandException("Invalid key file: expected a file created by 'hyperspace cluster export'.");
         }
     }
 
-    /// <summary>The exported file.</summary>
+    /// <summary>Serializes the keys to the export file format.</summary>
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, JsonSerializerOptions.Web);
 
-    /// <summary>Writes them into a data directory that has no identity.</summary>
-    /// <exception cref="CommandException">It has one.</exception>
+    /// <summary>Writes the keys to a data directory that has no identity yet.</summary>
+    /// <exception cref="CommandException">The directory already has an identity.</exception>
     public void WriteTo(string dataDirectory)
     {
         if (IdentityStore.IsIn(dataDirectory))
@@ -98,12 +99,14 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
             var there = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString();
             throw new CommandException(
                 there == PeerId
-                    ? $"{dataDirectory} has the keys of {PeerId} already."
-                    : $"{dataDirectory} has the keys of another peer, {there}, and they are not overwritten; name an empty directory with --data."
+                    ? $"{dataDirectory} already contains the keys of {PeerId}."
+                    : $"{dataDirectory} contains the keys of another peer ({there}), which will not be overwritten. "
+                        + $"Specify an empty directory with --data."
             );
         }
 
-        // Without it the directory would start the same peer a second time, on journals of its own. The file that was exported may have the address.
+        // Without this marker file, the directory could start a second instance of the peer with separate journals. If the export has a marker with the
+        // database address, that marker overwrites this one below.
         PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkFile), "the database of its other processes"u8);
         foreach (var name in Names.Where(Files.ContainsKey))
         {

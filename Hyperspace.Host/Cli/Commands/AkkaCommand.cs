@@ -7,23 +7,25 @@ using Hyperspace.Host.Endpoints.Remoting;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace akka</c>: which actor systems may ask the peer over Akka.Remote. A running peer follows at once.</summary>
+/// <summary>
+/// The <c>hyperspace akka</c> command, which controls the actor systems that may call the peer over Akka.Remote. A running peer applies changes immediately.
+/// </summary>
 internal static class AkkaCommand
 {
     public static Command Create() =>
-        new("akka", "Let other Akka.NET actor systems of yours ask this peer; it listens for them with --akka-listen.") { Allow(), Withdraw(), List() };
+        new("akka", "Manage access to this peer for your other Akka.NET actor systems. Requires a peer started with --akka-listen.") { Allow(), Withdraw(), List() };
 
     private static Command Allow()
     {
-        var name = new Argument<string>("NAME") { Description = "What to call the actor system." };
-        var file = new Argument<string>("FILE") { Description = "Where to write its key, as PKCS #12; must not exist." };
-        return new Command("allow", "Create a key with which another actor system may connect.") { name, file }.Does(
+        var name = new Argument<string>("NAME") { Description = "A name for the actor system." };
+        var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create; must not exist." };
+        return new Command("allow", "Grant an actor system access and create its key.") { name, file }.Does(
             (parsed, _) =>
             {
                 var (client, target) = (parsed.GetValue(name)!, parsed.GetValue(file)!);
                 if (Path.Exists(target))
                 {
-                    throw new CommandException($"{target} exists, and is not overwritten.");
+                    throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
                 }
 
                 var clients = ClientsOf(parsed);
@@ -35,10 +37,11 @@ internal static class AkkaCommand
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
                     clients.Withdraw(client);
-                    throw new CommandException($"The key can't be written, and '{client}' is not let in: {e.Message} Name another file.");
+                    throw new CommandException($"Cannot write the key file: {e.Message} '{client}' was not granted access. Specify another file.");
                 }
 
-                Done(parsed, client, $"{target} lets '{client}' in: whoever has it spends this peer's money. 'hyperspace akka withdraw {client}' ends that.");
+                Done(parsed, client, $"Granted '{client}' access and wrote its key to {target}. Anyone with this file can spend this peer's funds. "
+                    + $"To revoke access, run 'hyperspace akka withdraw {client}'.");
                 return Task.FromResult(0);
             }
         );
@@ -46,20 +49,20 @@ internal static class AkkaCommand
 
     private static Command Withdraw()
     {
-        var name = new Argument<string>("NAME") { Description = "The actor system." };
-        return new Command("withdraw", "Let an actor system in no longer; its connections are cut within a second.") { name }.Does(
+        var name = new Argument<string>("NAME") { Description = "The name of the actor system." };
+        return new Command("withdraw", "Revoke an actor system's access. Its connections are closed within a second.") { name }.Does(
             (parsed, _) =>
             {
                 var client = parsed.GetValue(name)!;
                 ClientsOf(parsed).Withdraw(client);
-                Done(parsed, client, $"'{client}' is let in no longer.");
+                Done(parsed, client, $"Revoked access for '{client}'.");
                 return Task.FromResult(0);
             }
         );
     }
 
     private static Command List() =>
-        new Command("list", "List the actor systems that are let in.").Does(
+        new Command("list", "List the actor systems that have access.").Does(
             (parsed, _) =>
             {
                 var names = ClientsOf(parsed).Read().Keys;

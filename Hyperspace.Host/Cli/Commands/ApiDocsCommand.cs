@@ -7,15 +7,15 @@ using Hyperspace.Host.Process;
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
-/// <c>hyperspace api-docs FOLDER</c>: writes docs/api.md and sdk/openrpc.json, the contract that the SDKs are generated from, from the methods that
-/// a peer really serves.
+/// The <c>hyperspace api-docs FOLDER</c> command, which generates docs/api.md and sdk/openrpc.json from the methods that a running peer serves. The SDKs are
+/// generated from sdk/openrpc.json.
 /// </summary>
 internal static class ApiDocsCommand
 {
     public static Command Create()
     {
-        var folder = new Argument<DirectoryInfo>("FOLDER") { Description = "The repository." };
-        return new Command("api-docs", "Write the documentation and the contract of the local API.") { folder }.Does(
+        var folder = new Argument<DirectoryInfo>("FOLDER") { Description = "The root folder of the repository." };
+        return new Command("api-docs", "Generate the reference documentation and OpenRPC contract of the local API.") { folder }.Does(
             async (parsed, cancellationToken) =>
             {
                 foreach (var (file, text) in await GenerateAsync(cancellationToken))
@@ -28,11 +28,11 @@ internal static class ApiDocsCommand
         );
     }
 
-    /// <summary>What is generated from the methods: each file, from the repository's folder on, and its text.</summary>
+    /// <summary>Generates the files for a set of API methods, and returns each file's repository-relative path and contents.</summary>
     public static IReadOnlyList<(string File, string Text)> FilesOf(IReadOnlyCollection<ApiMethod> methods) =>
         [(Path.Combine("docs", "api.md"), ApiPage.ToMarkdown(methods)), (Path.Combine("sdk", "openrpc.json"), OpenRpc.ToText(methods))];
 
-    /// <summary>The files, from a peer that is started for them and stopped again.</summary>
+    /// <summary>Starts a temporary peer, generates the files from its methods, and stops the peer.</summary>
     private static async Task<IReadOnlyList<(string File, string Text)>> GenerateAsync(CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-api-docs-");

@@ -4,7 +4,7 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>channel</c>: payment channels of the running peer.</summary>
+/// <summary>The <c>hyperspace channel</c> command, which manages the running peer's payment channels.</summary>
 internal static class ChannelCommands
 {
     private static readonly string[] Columns =
@@ -24,18 +24,18 @@ internal static class ChannelCommands
 
     public static Command Channel()
     {
-        var payee = new Argument<string>("PAYEE") { Description = "The payee's peer id." };
-        var budget = Amount("BUDGET", "The deposit, as 5 or 0.25.");
-        var currency = new Option<string>("--currency") { Description = "USDC unless given.", DefaultValueFactory = _ => "USDC" };
+        var payee = new Argument<string>("PAYEE") { Description = "The payee's peer ID." };
+        var budget = Amount("BUDGET", "The deposit, such as 5 or 0.25.");
+        var currency = new Option<string>("--currency") { Description = "The channel's currency.", DefaultValueFactory = _ => "USDC" };
         var chain = new Option<int?>("--chain")
         {
-            Description = "Put the deposit into the escrow of this chain (EIP-155 id); without it the channel is on trust.",
+            Description = "The EIP-155 ID of the chain whose escrow holds the deposit (default: none, the channel runs on credit).",
         };
-        var id = new Argument<string>("CHANNEL") { Description = "The channel's id." };
+        var id = new Argument<string>("CHANNEL") { Description = "The channel ID, as shown by 'hyperspace channel list'." };
         var amount = Amount("AMOUNT", "As 0.003.");
-        var memo = new Option<string?>("--memo") { Description = "What it is for." };
-        var requestId = new Option<string?>("--request-id") { Description = "Names the payment: the same one is not charged again." };
-        return new Command("channel", "Open, pay over, top up and close payment channels.")
+        var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
+        var requestId = new Option<string?>("--request-id") { Description = "An idempotency key for the payment. Repeating a request ID never charges twice (default: a new ID)." };
+        return new Command("channel", "Manage payment channels.")
         {
             new Command("open", "Open a channel to a payee.") { payee, budget, currency, chain }.Asks(
                 (parsed, client, ct) =>
@@ -55,7 +55,7 @@ internal static class ChannelCommands
                     ),
                 Print.Fields
             ),
-            new Command("pay", "Pay the payee over a channel. Ends with 1 when it is not known whether the payment arrived.")
+            new Command("pay", "Send a payment over a channel. Exits with code 1 if the outcome of the payment is unknown.")
             {
                 id,
                 amount,
@@ -80,14 +80,14 @@ internal static class ChannelCommands
                     if (!IsAccepted(result))
                     {
                         Console.Error.WriteLine(
-                            $"The payee has not confirmed it. Repeat it with --request-id {result!["requestId"]}, which never charges twice, "
-                                + "to hear what became of it."
+                            $"The payee has not confirmed the payment. "
+                                + $"To get the outcome, repeat the command with --request-id {result!["requestId"]}. You will not be charged twice."
                         );
                     }
                 },
                 result => IsAccepted(result) ? 0 : 1
             ),
-            new Command("topup", "Add to a channel's deposit.") { id, amount }.Asks(
+            new Command("topup", "Add funds to a channel's deposit.") { id, amount }.Asks(
                 (parsed, client, ct) =>
                     client.CallAsync(
                         "micropayments.channel.topUp",
@@ -96,15 +96,15 @@ internal static class ChannelCommands
                     ),
                 Print.Fields
             ),
-            new Command("close", "Settle what was spent, and get the remainder back.") { id }.Asks(
+            new Command("close", "Close a channel, settle the amount spent and refund the remaining deposit.") { id }.Asks(
                 (parsed, client, ct) => client.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = parsed.GetValue(id) }, ct),
                 Print.Fields
             ),
-            new Command("list", "List the channels of both sides.").Asks(
+            new Command("list", "List incoming and outgoing channels.").Asks(
                 (_, client, ct) => client.CallAsync("micropayments.channel.list", null, ct),
                 result => Print.Table(result, Columns)
             ),
-            new Command("get", "Show a channel.") { id }.Asks(
+            new Command("get", "Show a channel's details.") { id }.Asks(
                 (parsed, client, ct) => client.CallAsync("micropayments.channel.get", new JsonObject { ["channelId"] = parsed.GetValue(id) }, ct),
                 Print.Fields
             ),

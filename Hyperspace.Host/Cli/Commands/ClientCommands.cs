@@ -13,7 +13,7 @@ using Hyperspace.Host.Cli.Options;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The verbs that talk to a running peer.</summary>
+/// <summary>The commands that call a running peer.</summary>
 internal static class ClientCommands
 {
     public static IEnumerable<Command> All() =>
@@ -50,15 +50,15 @@ internal static class ClientCommands
         };
         var capability = new Option<string[]>("--capability")
         {
-            Description = "A tag, of which a tool needs one; may be repeated.",
+            Description = "Only show tools that have at least one of the specified tags. Can be repeated.",
             DefaultValueFactory = _ => [],
         };
         var limit = new Option<int>("--limit") { Description = ApiRecord.HelpOf<ToolDiscover>(nameof(ToolDiscover.Limit)), DefaultValueFactory = _ => 10 };
         var minScore = Share("--min-score", ApiRecord.HelpOf<ToolDiscover>(nameof(ToolDiscover.MinScore)));
         var minReputation = Share("--min-reputation", ApiRecord.HelpOf<ToolDiscover>(nameof(ToolDiscover.MinReputation)));
-        var maxPrice = new Option<string?>("--max-price") { Description = "Most that a call may cost, in USDC." };
+        var maxPrice = new Option<string?>("--max-price") { Description = "The maximum price per call, in USDC (default: no limit)." };
         maxPrice.Validators.Add(r => MustBeAmount(r, r.GetValueOrDefault<string>()));
-        var command = new Command("discover", "Find tools: local registry, then DHT, then gossip.")
+        var command = new Command("discover", "Find tools in the local registry, then in the DHT, then through gossip.")
         {
             query,
             capability,
@@ -109,14 +109,14 @@ internal static class ClientCommands
 
     private static Command Invoke()
     {
-        var tool = new Argument<string>("TOOL") { Description = "The tool's id, as discover gives it." };
-        var parameters = new Argument<JsonObject>("JSON") { Description = "The tool's parameters, a JSON object.", CustomParser = ParseObject };
-        var session = new Option<string?>("--session") { Description = "The session that pays; without it one is begun and ended around the call." };
-        var budget = new Option<string>("--budget") { Description = "Budget of that session, in USDC.", DefaultValueFactory = _ => "0.1" };
+        var tool = new Argument<string>("TOOL") { Description = "The tool ID, as shown by 'hyperspace discover'." };
+        var parameters = new Argument<JsonObject>("JSON") { Description = "The tool's parameters, as a JSON object.", CustomParser = ParseObject };
+        var session = new Option<string?>("--session") { Description = "The session that pays for the call (default: a temporary session with --budget)." };
+        var budget = new Option<string>("--budget") { Description = "The budget of the temporary session, in USDC.", DefaultValueFactory = _ => "0.1" };
         budget.Validators.Add(r => MustBeAmount(r, r.GetValueOrDefault<string>()));
         var maxPrice = new Option<string?>("--max-price")
         {
-            Description = "The most that the call may cost; without it no more than discover last showed, or the last call paid.",
+            Description = "The maximum price of the call (default: the price last shown by 'hyperspace discover' or paid by the last call).",
         };
         maxPrice.Validators.Add(r => MustBeAmount(r, r.GetValueOrDefault<string>()));
         var key = new Option<string?>("--idempotency-key") { Description = ApiRecord.HelpOf<ToolInvoke>(nameof(ToolInvoke.IdempotencyKey)) };
@@ -126,7 +126,7 @@ internal static class ClientCommands
             DefaultValueFactory = _ => 30_000,
         };
         var folder = ResultFiles.OutOption();
-        var command = new Command("invoke", "Run a tool, paying for it when it has a price.")
+        var command = new Command("invoke", "Call a tool, and pay for the call if the tool has a price.")
         {
             tool,
             parameters,
@@ -178,7 +178,7 @@ internal static class ClientCommands
                     Console.Error.WriteLine(Print.OnOneLine(error.GetValue<string>()));
                 }
 
-                Console.Error.WriteLine($"{(IsOk(result) ? "ok" : "failed")} in {result["durationMs"]} ms for {result["cost"]}");
+                Console.Error.WriteLine($"{(IsOk(result) ? "ok" : "failed")} in {result["durationMs"]} ms, cost {result["cost"]}");
             },
             result => IsOk(result) ? 0 : 1
         );
@@ -186,18 +186,18 @@ internal static class ClientCommands
 
     private static Command Session()
     {
-        var command = new Command("session", "Begin, look at and end sessions.");
-        var budget = new Argument<string>("BUDGET") { Description = "What it may spend, as 5 or 0.25." };
+        var command = new Command("session", "Manage sessions.");
+        var budget = new Argument<string>("BUDGET") { Description = "The maximum amount that the session may spend, such as 5 or 0.25." };
         budget.Validators.Add(r => MustBeAmount(r, r.GetValueOrDefault<string>()));
-        var currency = new Option<string>("--currency") { Description = "The budget's currency; USDC unless given.", DefaultValueFactory = _ => "USDC" };
+        var currency = new Option<string>("--currency") { Description = "The budget's currency.", DefaultValueFactory = _ => "USDC" };
         currency.Validators.Add(r =>
         {
             if (!Currency.TryParse(r.GetValueOrDefault<string>(), out _))
             {
-                r.AddError("--currency: a currency code has 2 to 12 capital letters or digits, as USDC.");
+                r.AddError("--currency: invalid currency code. Use 2 to 12 uppercase letters or digits, such as USDC.");
             }
         });
-        var agent = new Option<string?>("--agent") { Description = "Whose session it is." };
+        var agent = new Option<string?>("--agent") { Description = "The ID of the agent that owns the session (default: none)." };
         command.Subcommands.Add(
             new Command("begin", "Begin a session with a budget.") { budget, currency, agent }.Asks(
                 (parsed, client, ct) =>
@@ -213,7 +213,7 @@ internal static class ClientCommands
                 Print.Fields
             )
         );
-        var id = new Argument<string>("ID") { Description = "The session's id." };
+        var id = new Argument<string>("ID") { Description = "The session ID." };
         command.Subcommands.Add(
             new Command("get", "Show a session and its trace.") { id }.Asks(
                 (parsed, client, ct) => client.CallAsync("state.get", new JsonObject { ["sessionId"] = parsed.GetValue(id) }, ct),
@@ -239,30 +239,30 @@ internal static class ClientCommands
 
     private static bool IsOk(JsonNode? result) => result!["ok"]!.GetValue<bool>();
 
-    /// <summary>Adds an error unless the text is an amount.</summary>
+    /// <summary>Adds a parse error if the string is not a valid amount.</summary>
     internal static void MustBeAmount(SymbolResult result, string? text)
     {
-        // What is wrong with an amount is the same in every currency.
+        // Amounts have the same syntax in every currency, so any currency works for validation.
         if (!Amount.TryParse(text, Currency.Usdc, out _, out var error))
         {
             result.AddError(error);
         }
     }
 
-    /// <summary>An option with a number from 0 to 1.</summary>
+    /// <summary>Creates an option that accepts a number from 0 to 1.</summary>
     private static Option<double?> Share(string name, string description) =>
         new(name)
         {
             Description = description,
             CustomParser = argument =>
             {
-                // The point of JSON, whatever the shell's language writes.
+                // Always use a decimal point, as in JSON, regardless of the shell's locale.
                 if (double.TryParse(argument.Tokens[0].Value, NumberStyles.Float, CultureInfo.InvariantCulture, out var share) && share is >= 0 and <= 1)
                 {
                     return share;
                 }
 
-                argument.AddError($"{name}: '{argument.Tokens[0].Value}' is no number from 0 to 1.");
+                argument.AddError($"{name}: invalid value '{argument.Tokens[0].Value}'. Specify a number from 0 to 1.");
                 return null;
             },
         };
@@ -278,10 +278,10 @@ internal static class ClientCommands
         }
         catch (JsonException)
         {
-            // Told below: where its reader stumbled says little about what the shell made of the quotes.
+            // Reported below. The parser's error position is not useful, because the usual cause is shell quoting.
         }
 
-        argument.AddError("The tool's parameters must be a JSON object, as '{\"query\":\"channels\"}'.");
+        argument.AddError("The tool's parameters must be a JSON object, such as '{\"query\":\"channels\"}'.");
         return null;
     }
 }

@@ -11,26 +11,26 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace cluster</c>: several processes that take one peer over from each other.</summary>
+/// <summary>The <c>hyperspace cluster</c> command, which manages a peer that runs as several processes with failover.</summary>
 internal static class ClusterCommand
 {
     private const string Pipe = "-";
 
     public static Command Create() =>
-        new("cluster", "Processes that stand by for each other to run one peer: start them with --cluster and --database.") { Export(), Import(), Status() };
+        new("cluster", "Manage a peer that runs as several processes with failover. Start each process with --cluster and --database.") { Export(), Import(), Status() };
 
     private static Command Export()
     {
-        var file = new Argument<string>("FILE") { Description = "The file to write, which must not exist; - for standard output." };
-        return new Command("export", "Write the keys that another process of this peer needs, while the peer runs.") { file }.Does(
+        var file = new Argument<string>("FILE") { Description = "The file to create; must not exist. Use - to write to standard output." };
+        return new Command("export", "Export the keys that another process of this peer needs. The peer can keep running.") { file }.Does(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
                 if (JournalAccess.HasJournalFiles(data))
                 {
                     throw new CommandException(
-                        $"The history of this peer is still in {data}, and another process would begin without it. "
-                            + "Start the peer here with --database and --cluster first, which takes it into the database."
+                        $"This peer's journals are still stored in {data}, so another process would start without them. "
+                            + $"First start the peer here with --database and --cluster to migrate the journals to the database."
                     );
                 }
 
@@ -45,11 +45,11 @@ internal static class ClusterCommand
 
                 if (Path.Exists(target))
                 {
-                    throw new CommandException($"{target} exists, and is not overwritten.");
+                    throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
                 }
 
                 OnFiles(() => PrivateFiles.Write(target, keys.ToBytes()));
-                Done(parsed, keys, $"{target} has the keys of {keys.PeerId}, and so its money: delete it when the other process has them.");
+                Done(parsed, keys, $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete it after the import.");
                 return 0;
             }
         );
@@ -57,8 +57,8 @@ internal static class ClusterCommand
 
     private static Command Import()
     {
-        var file = new Argument<string>("FILE") { Description = "A file of 'hyperspace cluster export'; - for standard input." };
-        return new Command("import", "Make a data directory for another process of a peer.") { file }.Does(
+        var file = new Argument<string>("FILE") { Description = "A file created by 'hyperspace cluster export'. Use - to read from standard input." };
+        return new Command("import", "Create a data directory for another process of a peer from exported keys.") { file }.Does(
             async (parsed, cancellationToken) =>
             {
                 var (data, source) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
@@ -79,7 +79,7 @@ internal static class ClusterCommand
                     PrivateFiles.MakeDirectory(data);
                     keys.WriteTo(data);
                 });
-                Done(parsed, keys, $"{data} has the keys of {keys.PeerId}. Start it with the same --cluster and --database as the others.");
+                Done(parsed, keys, $"Imported the keys of {keys.PeerId} into {data}. Start this process with the same --cluster and --database as the other processes.");
                 return 0;
             }
         );
@@ -88,7 +88,7 @@ internal static class ClusterCommand
     private static Command Status()
     {
         var database = new DatabaseOption();
-        return new Command("status", "List the processes of the peer: which one runs it, which share its work, and how many calls each runs and has served.")
+        return new Command("status", "List the peer's processes with their roles and their numbers of running and served calls.")
         {
             database.Url,
             database.Cluster,
@@ -96,7 +96,7 @@ internal static class ClusterCommand
             async (parsed, cancellationToken) =>
             {
                 var options = database.Read(parsed)
-                    ?? throw CommandException.Usage("Name the database with --database, HYPERSPACE_DATABASE or 'database' in config.json.");
+                    ?? throw CommandException.Usage("No database is configured. Specify one with --database, HYPERSPACE_DATABASE or 'database' in config.json.");
                 IReadOnlyList<PeerMember> members;
                 try
                 {

@@ -6,16 +6,16 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace config</c>: checks the settings that a peer would start with, and tells where each comes from.</summary>
+/// <summary>The <c>hyperspace config</c> command, which validates the settings that a peer would start with and shows the source of each setting.</summary>
 internal static class ConfigCommand
 {
     public static Command Create()
     {
         var options = new StartOptions();
-        var print = new Option<bool>("--print") { Description = "Print every setting with its value and where that comes from." };
+        var print = new Option<bool>("--print") { Description = "Print every setting with its value and source." };
         var command = new Command(
             "config",
-            $"Check the settings of a data directory's {ConfigurationFile.Name}, of the environment and of options as 'start' takes them."
+            $"Validate the settings from {ConfigurationFile.Name}, the environment and the command line. Accepts the same options as 'start'."
         )
         {
             print,

@@ -5,18 +5,18 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace dashboard</c>: a link that opens the running peer's dashboard, once.</summary>
+/// <summary>The <c>hyperspace dashboard</c> command, which opens the running peer's dashboard through a single-use link.</summary>
 internal static class DashboardCommand
 {
     public static Command Create()
     {
-        var noOpen = new Option<bool>("--no-open") { Description = "Only print the link." };
-        return new Command("dashboard", "Open the running peer's dashboard in the browser.") { noOpen }.Asks(
+        var noOpen = new Option<bool>("--no-open") { Description = "Print the link without opening a browser." };
+        return new Command("dashboard", "Open the running peer's dashboard in a browser.") { noOpen }.Asks(
             async (_, client, ct) =>
             {
                 var link = (await client.CallAsync("dashboard.link", null, ct))!;
 
-                // A process that stands by has the dashboard, too, at a port of its own.
+                // A follower also serves the dashboard, on its own port, so point the link at the process that was called.
                 var there = new Uri(link["url"]!.GetValue<string>());
                 link["url"] = new Uri(client.Address.Url, there.PathAndQuery + there.Fragment).ToString();
                 return link;
@@ -26,7 +26,7 @@ internal static class DashboardCommand
                 var url = link!["url"]!.GetValue<string>();
                 Console.Out.WriteLine(url);
                 var isOpen = !parsed.GetValue(noOpen) && HasDesktop && TryOpen(url);
-                Console.Error.WriteLine(isOpen ? "Opened in your browser." : "Open it in a browser of this machine. It works once, within two minutes.");
+                Console.Error.WriteLine(isOpen ? "Opened in your browser." : "Open this link in a browser on this machine. The link works once and expires in two minutes.");
             }
         );
     }
@@ -37,7 +37,7 @@ internal static class DashboardCommand
         || !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("DISPLAY"))
         || !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("WAYLAND_DISPLAY"));
 
-    /// <summary>Has the desktop open it; false when it has nothing for that.</summary>
+    /// <summary>Opens a URL in the default browser. Returns false if no program is available to open it.</summary>
     private static bool TryOpen(string url)
     {
         var opener = OperatingSystem.IsWindows()

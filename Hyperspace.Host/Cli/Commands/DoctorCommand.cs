@@ -11,7 +11,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace doctor</c>: what keeps a peer from working, whether it runs or not, and what to do.</summary>
+/// <summary>The <c>hyperspace doctor</c> command, which diagnoses a running or stopped peer and suggests a fix for each problem.</summary>
 internal static class DoctorCommand
 {
     private static readonly TimeSpan LongestAnswer = TimeSpan.FromSeconds(20);
@@ -21,8 +21,8 @@ internal static class DoctorCommand
         var options = new StartOptions();
         var command = new Command(
             "doctor",
-            "Tell what is wrong with a peer, whether it runs or not, and what to do. "
-                + "For one that does not start, give it the options of 'start', too; unless you do, those of its last start count."
+            "Diagnose problems with a running or stopped peer and suggest fixes. "
+                + "For a peer that fails to start, pass the same options as to 'start' (default: the options of the last start)."
         );
         foreach (var option in options.All)
         {
@@ -50,7 +50,7 @@ internal static class DoctorCommand
 
     private static async Task<Diagnosis> LookAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken)
     {
-        using var waiting = Waiting.For("Looking at the peer and whom it needs");
+        using var waiting = Waiting.For("Checking the peer and its dependencies");
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         return await AskAsync(data, cancellationToken)
             ?? await new StoppedPeerDiagnosis(data, () => options.Read(LastStart(parsed, options, data)), DirectoryFindings.FreeOf).LookAsync(
@@ -58,8 +58,8 @@ internal static class DoctorCommand
             );
     }
 
-    /// <summary>What a running peer finds. One that runs on after an update may not know the question.</summary>
-    /// <exception cref="CommandException">It does not answer.</exception>
+    /// <summary>Requests a diagnosis from a running peer. Returns a warning if the peer runs an older version that does not support diagnostics.</summary>
+    /// <exception cref="CommandException">The peer does not respond.</exception>
     public static async Task<Diagnosis> AskAsync(ApiClient client, CancellationToken cancellationToken)
     {
         try
@@ -73,7 +73,7 @@ internal static class DoctorCommand
                 [
                     Findings.Warning(
                         "peer",
-                        "The peer that runs is older than this program, and cannot say what is wrong with it.",
+                        "The running peer is an older version that does not support diagnostics.",
                         "Restart it with 'hyperspace stop' and 'hyperspace start --detach'."
                     ),
                 ]
@@ -81,7 +81,7 @@ internal static class DoctorCommand
         }
     }
 
-    /// <summary>What the running peer finds; null when none answers as it should.</summary>
+    /// <summary>Requests a diagnosis from the peer on a data directory, or returns null if no peer responds correctly.</summary>
     private static async Task<Diagnosis?> AskAsync(string data, CancellationToken cancellationToken)
     {
         try
@@ -100,7 +100,7 @@ internal static class DoctorCommand
         }
     }
 
-    /// <summary>The options that the peer was last started with, unless some are given now.</summary>
+    /// <summary>Returns the current command line if it has any <c>start</c> options, or otherwise the options of the peer's last start.</summary>
     private static ParseResult LastStart(ParseResult parsed, StartOptions options, string data) =>
         options.All.Any(option => parsed.GetResult(option) is { Implicit: false })
             ? parsed

@@ -5,23 +5,23 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace fetch URL</c>: asks a running peer to fetch, and to pay when the server wants to be paid.</summary>
+/// <summary>The <c>hyperspace fetch URL</c> command, which fetches a URL through the running peer and pays if the server requires payment.</summary>
 internal static class FetchCommand
 {
     public static Command Create()
     {
-        var url = new Argument<string>("URL") { Description = "https://…, or http://… on this machine." };
+        var url = new Argument<string>("URL") { Description = "The URL to fetch. Must use https, except for servers on this machine." };
         var method = new Option<string>("--method") { Description = "The HTTP method.", DefaultValueFactory = _ => "GET" };
-        var header = new Option<string[]>("--header") { Description = "A header, as 'Accept: text/plain'; may be repeated.", DefaultValueFactory = _ => [] };
+        var header = new Option<string[]>("--header") { Description = "A request header, such as 'Accept: text/plain'. Can be repeated.", DefaultValueFactory = _ => [] };
         header.Validators.Add(r =>
         {
             if (r.GetValueOrDefault<string[]>().FirstOrDefault(h => h.IndexOf(':', StringComparison.Ordinal) < 1) is { } wrong)
             {
-                r.AddError($"--header: '{wrong}' is no header; write NAME: VALUE.");
+                r.AddError($"--header: invalid header '{wrong}'. Use the format 'NAME: VALUE'.");
             }
         });
-        var body = new Option<string?>("--body") { Description = "The request's body." };
-        var maxPrice = new Option<string>("--max-price") { Description = "Most that may be paid, in USDC.", DefaultValueFactory = _ => "0.1" };
+        var body = new Option<string?>("--body") { Description = "The request body (default: none)." };
+        var maxPrice = new Option<string>("--max-price") { Description = "The maximum amount to pay, in USDC.", DefaultValueFactory = _ => "0.1" };
         maxPrice.Validators.Add(r =>
         {
             if (!Amount.TryParse(r.GetValueOrDefault<string>(), Currency.Usdc, out _, out var error))
@@ -31,15 +31,15 @@ internal static class FetchCommand
         });
         var session = new Option<string?>("--session")
         {
-            Description = "The session that pays; without it one is begun with the budget of --max-price, and ended.",
+            Description = "The session that pays for the request (default: a temporary session with --max-price as its budget).",
         };
         var key = new Option<string?>("--idempotency-key")
         {
-            Description = "Names the call: after an unclear answer, the same key sends the same payment again.",
+            Description = "A key that identifies the request. If the outcome is unknown, retry with the same key to resend the same payment (default: none).",
         };
-        var timeout = new Option<int>("--timeout-ms") { Description = "Give up on an answer after so long.", DefaultValueFactory = _ => 30_000 };
+        var timeout = new Option<int>("--timeout-ms") { Description = "The response timeout, in milliseconds.", DefaultValueFactory = _ => 30_000 };
         var folder = ResultFiles.OutOption();
-        var command = new Command("fetch", "Fetch a URL, paying by MPP or x402 when the server asks to be paid.")
+        var command = new Command("fetch", "Fetch a URL, and pay with MPP or x402 if the server requires payment.")
         {
             url,
             method,
@@ -95,7 +95,7 @@ internal static class FetchCommand
 
         if (result["isCut"]!.GetValue<bool>())
         {
-            Console.Error.WriteLine("The answer was longer; this is its beginning.");
+            Console.Error.WriteLine("The response was truncated.");
         }
 
         var paid = result["receipt"] is { } receipt

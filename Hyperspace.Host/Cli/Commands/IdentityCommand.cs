@@ -8,11 +8,11 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace identity</c>: needs no running peer; makes the keys when there are none.</summary>
+/// <summary>The <c>hyperspace identity</c> command, which works without a running peer and creates the keys if they do not exist.</summary>
 internal static class IdentityCommand
 {
     public static Command Create() =>
-        new Command("identity", "Tell the peer id and wallet of a data directory, making its keys when there are none.").Does(
+        new Command("identity", "Show the peer ID and wallet address, creating the keys if they do not exist.").Does(
             (parsed, _) =>
             {
                 var identity = Load(parsed);
@@ -28,8 +28,8 @@ internal static class IdentityCommand
             }
         );
 
-    /// <summary>The identity of the data directory that the command line names; made when there is none.</summary>
-    /// <exception cref="CommandException">Its files cannot be used.</exception>
+    /// <summary>Loads the identity from the data directory specified on the command line, creating it if it does not exist.</summary>
+    /// <exception cref="CommandException">The key files are unusable.</exception>
     public static PeerIdentity Load(ParseResult parsed)
     {
         try

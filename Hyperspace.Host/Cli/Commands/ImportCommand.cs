@@ -9,7 +9,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace learn import</c>: runs from the transcripts that agents keep, recorded after a yes.</summary>
+/// <summary>The <c>hyperspace learn import</c> command, which extracts runs from agent transcripts and records them after the user confirms.</summary>
 internal static partial class ImportCommand
 {
     private const int Shortened = 120;
@@ -19,26 +19,26 @@ internal static partial class ImportCommand
     {
         var from = new Option<string?>("--from")
         {
-            Description = "A transcript, OTLP traces in JSON, or a folder of them; else what Claude Code and Codex keep.",
+            Description = "A transcript, a file of OTLP traces in JSON, or a folder of such files (default: the transcripts of Claude Code and Codex).",
         };
-        var taskType = new Option<string?>("--task-type") { Description = "The task type of all of them; by the tools that were used unless given." };
+        var taskType = new Option<string?>("--task-type") { Description = "The task type for all imported runs (default: derived from the tools that each run used)." };
         taskType.Validators.Add(r =>
         {
             if (r.GetValueOrDefault<string?>() is { } given && !TaskType().IsMatch(given))
             {
-                r.AddError("--task-type: 1 to 64 of a–z 0–9 . _ -, as code-review.");
+                r.AddError("--task-type: invalid task type. Use 1 to 64 lowercase letters, digits, dots, underscores and hyphens, such as code-review.");
             }
         });
-        var limit = new Option<int>("--limit") { Description = $"At most so many runs, the newest; up to {MostRuns}.", DefaultValueFactory = _ => 20 };
+        var limit = new Option<int>("--limit") { Description = $"The maximum number of runs to import, newest first (1 to {MostRuns}).", DefaultValueFactory = _ => 20 };
         limit.Validators.Add(r =>
         {
             if (r.GetValueOrDefault<int>() is < 1 or > MostRuns)
             {
-                r.AddError($"--limit: 1 to {MostRuns}.");
+                r.AddError($"--limit: expected a number from 1 to {MostRuns}.");
             }
         });
-        var yes = new Option<bool>("--yes", "-y") { Description = "Record without asking." };
-        var import = new Command("import", "Learn from transcripts of other agents; shows what would be shared, and asks.") { from, taskType, limit, yes }.Does(
+        var yes = new Option<bool>("--yes", "-y") { Description = "Record the runs without asking for confirmation." };
+        var import = new Command("import", "Import runs from other agents' transcripts. Previews the data to be shared and asks for confirmation.") { from, taskType, limit, yes }.Does(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -81,7 +81,8 @@ internal static partial class ImportCommand
                 {
                     var taskTypes = previews.Select(run => run.TaskType).Distinct(StringComparer.Ordinal);
                     Console.Out.WriteLine(
-                        $"Recorded {previews.Count} runs. What was learnt: {string.Join(", ", taskTypes.Select(type => $"'hyperspace playbook {type}'"))}."
+                        $"Recorded {previews.Count} runs. To see what was learned, run "
+                            + $"{string.Join(", ", taskTypes.Select(type => $"'hyperspace playbook {type}'"))}."
                     );
                 }
                 else if (previews.Count > 0)
@@ -90,23 +91,23 @@ internal static partial class ImportCommand
                 }
                 else if (found.Files == 0)
                 {
-                    Console.Out.WriteLine("There are no transcripts of Claude Code or Codex in this home; name others with --from.");
+                    Console.Out.WriteLine("No Claude Code or Codex transcripts found in your home directory. Specify transcripts with --from.");
                 }
 
                 return 0;
             }
         );
-        return new Command("learn", "Learn from what other agents did.") { import };
+        return new Command("learn", "Learn from other agents' past runs.") { import };
     }
 
-    /// <summary>The newest runs that were not recorded yet.</summary>
+    /// <summary>Finds the newest runs that have not been imported yet.</summary>
     private static async Task<FoundRuns> FindAsync(IEnumerable<FileInfo> files, ImportedRuns imported, int limit, CancellationToken cancellationToken)
     {
         var runs = new Dictionary<string, PastRun>(StringComparer.Ordinal);
         var (read, skipped, known) = (0, 0, 0);
         foreach (var file in files)
         {
-            // What is in a file was said before it was written last.
+            // No run in a file is newer than the file's last write time, so older files can be skipped.
             if (runs.Count >= limit && runs.Values.OrderByDescending(run => run.At).ElementAt(limit - 1).At > file.LastWriteTimeUtc)
             {
                 break;
@@ -119,7 +120,7 @@ internal static partial class ImportCommand
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                await Console.Error.WriteLineAsync($"{file.FullName} is left out: {e.Message}");
+                await Console.Error.WriteLineAsync($"Skipped {file.FullName}: {e.Message}");
                 continue;
             }
 
@@ -140,7 +141,7 @@ internal static partial class ImportCommand
         return new FoundRuns([.. runs.Values.OrderByDescending(run => run.At).Take(limit)], read, skipped, known);
     }
 
-    /// <summary>What would be shared of a run; null when the peer refuses it, which is told.</summary>
+    /// <summary>Previews the data that would be shared for a run. Prints the error and returns null if the peer rejects the run.</summary>
     private static async Task<PreviewedRun?> PreviewAsync(ApiClient client, PastRun run, string? taskType, CancellationToken cancellationToken)
     {
         var parameters = RecordedForm.Of(run, taskType, new PersonalDetails(OwnNames.Of(run.Places).Concat(run.Places)));
@@ -151,14 +152,14 @@ internal static partial class ImportCommand
         }
         catch (CommandException e) when (e.Code is not null)
         {
-            await Console.Error.WriteLineAsync($"A run is left out: {Print.OnOneLine(e.Message)}");
+            await Console.Error.WriteLineAsync($"Skipped a run: {Print.OnOneLine(e.Message)}");
             return null;
         }
     }
 
     private static async Task RecordAsync(ApiClient client, IEnumerable<PreviewedRun> runs, ImportedRuns imported, CancellationToken cancellationToken)
     {
-        // The oldest first, as they happened.
+        // Record in chronological order.
         foreach (var run in runs.Reverse())
         {
             var recorded = (await client.CallAsync("selfImproving.recordTrajectory", (JsonObject)run.Parameters.DeepClone(), cancellationToken))![
@@ -183,13 +184,13 @@ internal static partial class ImportCommand
     {
         if (Console.IsInputRedirected)
         {
-            Console.Out.WriteLine("Nobody can be asked here; add --yes to record them.");
+            Console.Out.WriteLine("Cannot ask for confirmation because standard input is not a terminal. Pass --yes to record the runs.");
             return false;
         }
 
         while (true)
         {
-            Console.Out.Write("Record them, and share them with every peer that follows these task types? [y/N, a: show all of it] ");
+            Console.Out.Write("Record these runs and share them with every peer that follows their task types? [y/N, a: show full text] ");
             var answer = Console.In.ReadLine()?.Trim().ToLowerInvariant();
             if (answer is not "a")
             {

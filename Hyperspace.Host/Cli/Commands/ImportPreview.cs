@@ -6,27 +6,27 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>Runs that were found in transcripts.</summary>
-/// <param name="Runs">The newest first.</param>
-/// <param name="Files">How many files were read.</param>
-/// <param name="SkippedLines">How many of their lines could not be.</param>
-/// <param name="Known">How many runs were recorded by an earlier import.</param>
+/// <summary>The result of scanning transcripts for runs.</summary>
+/// <param name="Runs">The runs that were found, newest first.</param>
+/// <param name="Files">The number of files that were read.</param>
+/// <param name="SkippedLines">The number of lines that could not be parsed.</param>
+/// <param name="Known">The number of runs that an earlier import already recorded.</param>
 internal sealed record FoundRuns(IReadOnlyList<PastRun> Runs, int Files, int SkippedLines, int Known);
 
-/// <summary>A run of a transcript as it would be shared.</summary>
-/// <param name="Id">The run's own id.</param>
-/// <param name="Parameters">As it is recorded.</param>
-/// <param name="Preview">The answer of <c>selfImproving.preview</c>.</param>
-/// <param name="Lessons">Sentences for the playbook.</param>
+/// <summary>A run from a transcript, in the form in which it would be shared.</summary>
+/// <param name="Id">The run's ID, as derived from the transcript.</param>
+/// <param name="Parameters">The parameters of the API call that records the run.</param>
+/// <param name="Preview">The result of <c>selfImproving.preview</c>.</param>
+/// <param name="Lessons">The lessons to add to the playbook, one sentence each.</param>
 internal sealed record PreviewedRun(string Id, JsonObject Parameters, JsonObject Preview, IReadOnlyList<string> Lessons)
 {
     public string TaskType => Parameters["taskType"]!.GetValue<string>();
 }
 
-/// <summary>Shows what an import would share, before anybody is asked.</summary>
+/// <summary>Prints the data that an import would share, before the user is asked to confirm.</summary>
 internal static partial class ImportPreview
 {
-    /// <summary>Every run as it would leave.</summary>
+    /// <summary>Returns the preview as JSON, with every run exactly as it would be shared.</summary>
     public static JsonObject Json(IReadOnlyList<PreviewedRun> runs, FoundRuns found, bool recorded) =>
         new()
         {
@@ -38,9 +38,9 @@ internal static partial class ImportPreview
             ["alreadyRecorded"] = found.Known,
         };
 
-    /// <summary>The same for people: each request with its calls and its answer.</summary>
-    /// <param name="runs">The runs.</param>
-    /// <param name="length">Texts are shortened to it.</param>
+    /// <summary>Prints each run's input, tool calls and output as human-readable text.</summary>
+    /// <param name="runs">The runs to print.</param>
+    /// <param name="length">The length at which strings are truncated.</param>
     public static void PrintRuns(IReadOnlyList<PreviewedRun> runs, int length)
     {
         foreach (var run in runs)
@@ -58,11 +58,12 @@ internal static partial class ImportPreview
         }
     }
 
-    /// <summary>What was found and taken out, and what would be learnt.</summary>
+    /// <summary>Prints the number of runs found, the redactions, and the lessons that would be learned.</summary>
     public static void PrintSummary(IReadOnlyList<PreviewedRun> runs, FoundRuns found)
     {
         Console.Out.WriteLine(
-            $"{runs.Count} runs of {found.Files} transcripts; {found.Known} were recorded before, {found.SkippedLines} lines could not be read."
+            $"Found {runs.Count} runs in {found.Files} transcripts. "
+                + $"Skipped {found.Known} runs that were already recorded and {found.SkippedLines} unreadable lines."
         );
         var takenOut = runs.SelectMany(run => TakenOut().Matches(run.Preview["run"]!.ToJsonString()))
             .CountBy(match => match.Groups[1].Value)
@@ -71,7 +72,7 @@ internal static partial class ImportPreview
             .ToList();
         if (takenOut.Count > 0)
         {
-            Console.Out.WriteLine($"Taken out: {string.Join(", ", takenOut)}.");
+            Console.Out.WriteLine($"Redacted: {string.Join(", ", takenOut)}.");
         }
 
         foreach (var lesson in LessonsOf(runs))

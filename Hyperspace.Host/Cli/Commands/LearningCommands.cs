@@ -9,20 +9,20 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The verbs of <c>selfImproving.*</c> and <c>learning.*</c>, but for <c>playbook</c>.</summary>
+/// <summary>The commands for the <c>selfImproving.*</c> and <c>learning.*</c> methods, except <c>playbook</c>.</summary>
 internal static class LearningCommands
 {
     public static IEnumerable<Command> All() => [TaskTypes(), Follow(), Trajectories(), Trajectory(), Curriculum(), Context(), Record(), Reflect()];
 
-    private static Argument<string> TaskType() => new("TASKTYPE") { Description = "As docs-question." };
+    private static Argument<string> TaskType() => new("TASKTYPE") { Description = "The task type, such as docs-question." };
 
-    private static Option<int> Limit(int fallback) => new("--limit") { Description = "At most so many.", DefaultValueFactory = _ => fallback };
+    private static Option<int> Limit(int fallback) => new("--limit") { Description = "The maximum number of results.", DefaultValueFactory = _ => fallback };
 
     private static Command TaskTypes()
     {
-        var query = new Argument<string?>("QUERY") { Description = "What is to be done, in words; all unless given.", Arity = ArgumentArity.ZeroOrOne };
+        var query = new Argument<string?>("QUERY") { Description = "A task description to match (default: list all task types).", Arity = ArgumentArity.ZeroOrOne };
         var limit = Limit(20);
-        return new Command("task-types", "Show the task types that this peer or its neighbours follow.") { query, limit }.Asks(
+        return new Command("task-types", "List the task types that this peer or its neighbors follow.") { query, limit }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync("learning.taskTypes", new JsonObject { ["query"] = parsed.GetValue(query), ["limit"] = parsed.GetValue(limit) }, ct),
             result => Print.Table(result, ["taskType", "followed", "peers", "score"])
@@ -32,7 +32,7 @@ internal static class LearningCommands
     private static Command Follow()
     {
         var taskType = TaskType();
-        return new Command("follow", "Follow a task type from now on: what peers learn of it comes here.") { taskType }.Asks(
+        return new Command("follow", "Follow a task type to receive other peers' runs and lessons for it.") { taskType }.Asks(
             (parsed, client, ct) => client.CallAsync("learning.follow", new JsonObject { ["taskType"] = parsed.GetValue(taskType) }, ct),
             Print.Fields
         );
@@ -41,9 +41,9 @@ internal static class LearningCommands
     private static Command Trajectories()
     {
         var taskType = TaskType();
-        var input = new Option<string?>("--input") { Description = "What is to be done: the nearest runs come first." };
+        var input = new Option<string?>("--input") { Description = "A task input; runs with the most similar input are listed first (default: none)." };
         var limit = Limit(20);
-        return new Command("trajectories", "Show the best known runs of a task type.") { taskType, input, limit }.Asks(
+        return new Command("trajectories", "List the best runs recorded for a task type.") { taskType, input, limit }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "selfImproving.query",
@@ -62,9 +62,9 @@ internal static class LearningCommands
     private static Command Trajectory()
     {
         var taskType = TaskType();
-        var id = new Argument<string>("ID") { Description = "As trajectories gives it." };
-        var full = new Option<bool>("--full") { Description = "Fetch what is shortened from its author or a neighbour." };
-        return new Command("trajectory", "Show one run with its steps.") { taskType, id, full }.Asks(
+        var id = new Argument<string>("ID") { Description = "The trajectory ID, as shown by 'hyperspace trajectories'." };
+        var full = new Option<bool>("--full") { Description = "Fetch the full text of truncated fields from the run's author or a neighbor." };
+        return new Command("trajectory", "Show a run and its steps.") { taskType, id, full }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "selfImproving.get",
@@ -84,7 +84,7 @@ internal static class LearningCommands
     {
         var taskType = TaskType();
         var limit = Limit(10);
-        return new Command("curriculum", "Show what is worth practising next: goals that go well sometimes.") { taskType, limit }.Asks(
+        return new Command("curriculum", "Suggest goals to practice next, based on which goals succeed only sometimes.") { taskType, limit }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "selfImproving.curriculum",
@@ -98,11 +98,11 @@ internal static class LearningCommands
     private static Command Context()
     {
         var taskType = TaskType();
-        var input = new Argument<string?>("INPUT") { Description = "What is to be done.", Arity = ArgumentArity.ZeroOrOne };
-        var limit = new Option<int>("--limit") { Description = "At most so many bullets.", DefaultValueFactory = _ => 8 };
-        var tokens = new Option<int?>("--tokens") { Description = "At most so many tokens (o200k); unbounded unless given." };
-        var session = new Option<string?>("--session") { Description = "The session that the run will be recorded with." };
-        return new Command("context", "Show what the next run should know; record it with the contextId.") { taskType, input, limit, tokens, session }.Asks(
+        var input = new Argument<string?>("INPUT") { Description = "The input of the upcoming task.", Arity = ArgumentArity.ZeroOrOne };
+        var limit = new Option<int>("--limit") { Description = "The maximum number of playbook bullets.", DefaultValueFactory = _ => 8 };
+        var tokens = new Option<int?>("--tokens") { Description = "The maximum number of tokens, counted with o200k (default: no limit)." };
+        var session = new Option<string?>("--session") { Description = "The session that the run will be recorded with (default: none)." };
+        return new Command("context", "Show the playbook bullets and example runs for the next run. Include the printed contextId when you record that run.") { taskType, input, limit, tokens, session }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "learning.context",
@@ -124,11 +124,12 @@ internal static class LearningCommands
     {
         var run = new Argument<JsonObject>("JSON")
         {
-            Description = "The run, as selfImproving.recordTrajectory takes it; - reads it from standard input.",
+            Description = "The run as a JSON object, such as '{\"taskType\":\"greeting\",\"steps\":[{\"name\":\"echo\"}],\"reward\":1}'. "
+                + "Use - to read from standard input.",
             CustomParser = ParseRun,
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Record nothing; show what would leave this peer." };
-        return new Command("record", "Record a run: it is signed and goes to every peer that follows its task type.") { run, dryRun }.Asks(
+        var dryRun = new Option<bool>("--dry-run") { Description = "Show the data that would be shared, without recording the run." };
+        return new Command("record", "Record a run, sign it and share it with every peer that follows its task type.") { run, dryRun }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(parsed.GetValue(dryRun) ? "selfImproving.preview" : "selfImproving.recordTrajectory", parsed.GetValue(run), ct),
             result =>
@@ -142,9 +143,9 @@ internal static class LearningCommands
                 PrintRun(shared);
                 Print.Table(result["replacements"], ["field", "kind", "count"]);
                 Console.Out.WriteLine(
-                    $"{result["bytes"]} bytes would leave"
-                        + $"{(result["bodyByHash"]!.GetValue<bool>() ? ", the whole of it only to who fetches it by its hash" : "")}; "
-                        + "nothing was recorded."
+                    $"Dry run: {result["bytes"]} bytes would be "
+                        + $"shared{(result["bodyByHash"]!.GetValue<bool>() ? ", with the full text sent only to peers that fetch it by hash" : "")}. "
+                        + $"Nothing was recorded."
                 );
             }
         );
@@ -153,11 +154,11 @@ internal static class LearningCommands
     private static Command Reflect()
     {
         var taskType = TaskType();
-        var outcome = new Argument<string>("OUTCOME") { Description = "success or failure." };
+        var outcome = new Argument<string>("OUTCOME") { Description = "The outcome of the run: success or failure." };
         outcome.AcceptOnlyFromAmong("success", "failure");
-        var insights = new Argument<string[]>("INSIGHT") { Description = "What was learnt, a sentence each.", Arity = ArgumentArity.OneOrMore };
-        var run = new Option<string?>("--run") { Description = "The run's trajectory id." };
-        return new Command("reflect", "Add what was learnt from a run to the playbook.") { taskType, outcome, insights, run }.Asks(
+        var insights = new Argument<string[]>("INSIGHT") { Description = "The lessons learned, one sentence per argument.", Arity = ArgumentArity.OneOrMore };
+        var run = new Option<string?>("--run") { Description = "The trajectory ID of the run that the lessons come from (default: none)." };
+        return new Command("reflect", "Add lessons from a run to the playbook.") { taskType, outcome, insights, run }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "learning.reflect",
@@ -183,8 +184,8 @@ internal static class LearningCommands
     }
 
     /// <summary>
-    /// A line for each bullet, best first and in the form whose tokens were counted, then each exemplar as input, steps and output; pure.
-    /// A model can read it as well as a person.
+    /// Formats a context as text for people and models. Bullets come first, one per line, best first, in the form used for token counting. Each exemplar
+    /// follows with its input, steps and output.
     /// </summary>
     internal static string ContextText(JsonObject context)
     {
@@ -229,10 +230,10 @@ internal static class LearningCommands
         }
         catch (JsonException)
         {
-            // Told below: where its reader stumbled says little about what the shell made of the quotes.
+            // Reported below. The parser's error position is not useful, because the usual cause is shell quoting.
         }
 
-        argument.AddError("The run must be a JSON object, as '{\"taskType\":\"greeting\",\"steps\":[{\"name\":\"echo\"}],\"reward\":1}'.");
+        argument.AddError("The run must be a JSON object, such as '{\"taskType\":\"greeting\",\"steps\":[{\"name\":\"echo\"}],\"reward\":1}'.");
         return null;
     }
 }

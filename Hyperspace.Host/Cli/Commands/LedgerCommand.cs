@@ -4,11 +4,11 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace ledger</c>: balances, statements, audits and settlements of a running peer.</summary>
+/// <summary>The <c>hyperspace ledger</c> command, which shows a running peer's balances, statements, audits and settlements.</summary>
 internal static class LedgerCommand
 {
     public static Command Create() =>
-        new("ledger", "Look into the double-entry ledger.")
+        new("ledger", "Inspect and manage the double-entry ledger.")
         {
             Balances(),
             Statement(),
@@ -17,15 +17,15 @@ internal static class LedgerCommand
             CloseRound(),
             Credit(),
             Limited(),
-            Recorded("received", "Record money that a peer has paid to this one another way than over channels."),
-            Recorded("paid", "Record money that this peer has paid to another one another way than over channels."),
+            Recorded("received", "Record a payment received from another peer outside of payment channels."),
+            Recorded("paid", "Record a payment made to another peer outside of payment channels."),
         };
 
     private static Command Balances()
     {
-        var prefix = new Option<string?>("--prefix") { Description = "Only accounts that begin so, as peer: or session:." };
+        var prefix = new Option<string?>("--prefix") { Description = "Only show accounts with this prefix, such as 'peer:' or 'session:' (default: all accounts)." };
         var (after, limit) = (After("account"), Limit());
-        return new Command("balances", "What each account holds: debits are positive, credits negative.") { prefix, after, limit }.Asks(
+        return new Command("balances", "Show account balances. Debits are positive and credits are negative.") { prefix, after, limit }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.balances",
@@ -43,10 +43,10 @@ internal static class LedgerCommand
 
     private static Command Statement()
     {
-        var account = new Argument<string>("ACCOUNT") { Description = "As peer:12D3KooW…, channel:0x…, session:ses_… or income." };
-        var currency = new Option<string?>("--currency") { Description = "Only this currency's lines." };
+        var account = new Argument<string>("ACCOUNT") { Description = "The account, such as peer:12D3KooW…, channel:0x…, session:ses_… or income." };
+        var currency = new Option<string?>("--currency") { Description = "Only show entries in this currency (default: all currencies)." };
         var (after, limit) = (After("cursor"), Limit());
-        return new Command("statement", "An account's lines, oldest first, each with the balance after it.") { account, currency, after, limit }.Asks(
+        return new Command("statement", "Show an account's entries with a running balance, oldest first.") { account, currency, after, limit }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.statement",
@@ -65,8 +65,8 @@ internal static class LedgerCommand
 
     private static Command Audit()
     {
-        var account = new Option<string?>("--account") { Description = "Compare only this account." };
-        return new Command("audit", "Derive the ledger from the payments journal again and compare; fails when they differ.") { account }.Asks(
+        var account = new Option<string?>("--account") { Description = "Only audit this account (default: all accounts)." };
+        return new Command("audit", "Verify the ledger against the payments journal. Exits with code 1 if they differ.") { account }.Asks(
             (parsed, client, ct) => client.CallAsync("ledger.audit", new JsonObject { ["account"] = parsed.GetValue(account) }, ct),
             result =>
             {
@@ -84,8 +84,8 @@ internal static class LedgerCommand
 
     private static Command Settlements()
     {
-        var round = new Option<string?>("--round") { Description = "Only this round, as 20261123T075000Z." };
-        return new Command("settlements", "Rounds of settlements: own ones, those heard, and how they fit.") { round }.Asks(
+        var round = new Option<string?>("--round") { Description = "Only show this round, such as 20261123T075000Z (default: the newest rounds)." };
+        return new Command("settlements", "Show the settlement rounds of this peer and other peers, and whether they agree.") { round }.Asks(
             (parsed, client, ct) => client.CallAsync("ledger.settlements", new JsonObject { ["round"] = parsed.GetValue(round) }, ct),
             result =>
             {
@@ -100,7 +100,7 @@ internal static class LedgerCommand
     }
 
     private static Command CloseRound() =>
-        new Command("close-round", "Close the round of the current period now, and publish it.").Asks(
+        new Command("close-round", "Close the current settlement round now and publish it.").Asks(
             (_, client, ct) => client.CallAsync("ledger.closeRound", null, ct),
             result => PrintSettlement(result!)
         );
@@ -108,7 +108,7 @@ internal static class LedgerCommand
     private static Command Credit()
     {
         var peer = Peer();
-        return new Command("credit", "What a peer may still come to owe this one.") { peer }.Asks(
+        return new Command("credit", "Show a peer's remaining credit.") { peer }.Asks(
             (parsed, client, ct) => client.CallAsync("ledger.credit", new JsonObject { ["peer"] = parsed.GetValue(peer) }, ct),
             PrintCredit
         );
@@ -119,11 +119,11 @@ internal static class LedgerCommand
         var (peer, currency) = (Peer(), Currency());
         var limit = new Argument<string?>("LIMIT")
         {
-            Description = "The most that it may owe, as 25; without it the usual limit (start --max-credit).",
+            Description = "The maximum amount that the peer may owe, such as 25 (default: the value of 'start --max-credit').",
             Arity = ArgumentArity.ZeroOrOne,
         };
         limit.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string?>()));
-        return new Command("limit", "Set how much a peer may owe this one on trust.") { peer, limit, currency }.Asks(
+        return new Command("limit", "Set a peer's credit limit.") { peer, limit, currency }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.limit",
@@ -144,8 +144,8 @@ internal static class LedgerCommand
         var (peer, currency) = (Peer(), Currency());
         var amount = new Argument<string>("AMOUNT") { Description = "As 12.50." };
         amount.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
-        var reference = new Option<string?>("--reference") { Description = "Names the payment: the same one is not counted twice." };
-        var memo = new Option<string?>("--memo") { Description = "What for." };
+        var reference = new Option<string?>("--reference") { Description = "A unique reference for the payment. A repeated reference is not counted twice (default: none)." };
+        var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
         return new Command(way, description) { peer, amount, currency, reference, memo }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
@@ -166,16 +166,16 @@ internal static class LedgerCommand
 
     private static void PrintCredit(JsonNode? credits) => Print.Table(credits, ["currency", "limit", "used", "left", "promised", "position"]);
 
-    private static Argument<string> Peer() => new("PEER") { Description = "The other peer's id." };
+    private static Argument<string> Peer() => new("PEER") { Description = "The other peer's ID." };
 
-    private static Option<string?> Currency() => new("--currency") { Description = "USDC unless given." };
+    private static Option<string?> Currency() => new("--currency") { Description = "The currency (default: USDC)." };
 
     private static void Page(JsonNode? result, JsonNode? rows, IReadOnlyList<string> columns)
     {
         Print.Table(rows, columns);
         if (result!["next"] is { } next)
         {
-            Console.Out.WriteLine($"More: --after {next.GetValue<string>()}");
+            Console.Out.WriteLine($"Next page: --after {next.GetValue<string>()}");
         }
     }
 
@@ -185,7 +185,7 @@ internal static class LedgerCommand
         Print.Table(settlement["lines"], ["counterparty", "currency", "net", "position"]);
     }
 
-    private static Option<string?> After(string what) => new("--after") { Description = $"Go on after this {what}." };
+    private static Option<string?> After(string what) => new("--after") { Description = $"Show the results after this {what} (default: the first page)." };
 
-    private static Option<int> Limit() => new("--limit") { Description = "At most so many, 1 to 1000.", DefaultValueFactory = _ => 100 };
+    private static Option<int> Limit() => new("--limit") { Description = "The maximum number of results (1 to 1000).", DefaultValueFactory = _ => 100 };
 }

@@ -4,11 +4,11 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace matrix search|feedback|register|unregister</c>.</summary>
+/// <summary>The <c>hyperspace matrix search|feedback|register|unregister</c> commands.</summary>
 internal static class MatrixCommand
 {
     public static Command Create() =>
-        new("matrix", "Search everything that peers offer, vote on what was found, and describe what this peer can.")
+        new("matrix", "Search, vote on and register the tools, skills and agents that peers offer.")
         {
             Search(),
             Feedback(),
@@ -18,10 +18,10 @@ internal static class MatrixCommand
 
     private static Command Search()
     {
-        var query = new Argument<string>("QUERY") { Description = "What is to be done, in words." };
-        var type = new Option<string[]>("--type") { Description = "tool, skill or agent; may be repeated.", DefaultValueFactory = _ => [] };
-        var limit = new Option<int>("--limit") { Description = "At most so many.", DefaultValueFactory = _ => 10 };
-        var command = new Command("search", "Find the tools, skills and agents that fit a task.") { query, type, limit };
+        var query = new Argument<string>("QUERY") { Description = "A description of the task." };
+        var type = new Option<string[]>("--type") { Description = "Only show results of this type: tool, skill or agent. Can be repeated.", DefaultValueFactory = _ => [] };
+        var limit = new Option<int>("--limit") { Description = "The maximum number of results.", DefaultValueFactory = _ => 10 };
+        var command = new Command("search", "Find the tools, skills and agents that match a task.") { query, type, limit };
         return command.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
@@ -40,11 +40,11 @@ internal static class MatrixCommand
 
     private static Command Feedback()
     {
-        var id = new Argument<string>("ID") { Description = "The capability, as search gives it." };
-        var query = new Argument<string>("QUERY") { Description = "What was asked." };
-        var vote = new Argument<string>("VOTE") { Description = "up or down." };
+        var id = new Argument<string>("ID") { Description = "The capability ID, as shown by 'hyperspace matrix search'." };
+        var query = new Argument<string>("QUERY") { Description = "The query that returned the result." };
+        var vote = new Argument<string>("VOTE") { Description = "The vote: up or down." };
         vote.AcceptOnlyFromAmong("up", "down");
-        var command = new Command("feedback", "Vote on a hit.") { id, query, vote };
+        var command = new Command("feedback", "Vote on a search result.") { id, query, vote };
         return command.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
@@ -64,9 +64,9 @@ internal static class MatrixCommand
     private static Command Register()
     {
         var (type, name) = (Type(), Name());
-        var description = new Argument<string>("DESCRIPTION") { Description = "What it does or can, for agents." };
-        var tag = new Option<string[]>("--tag") { Description = "A lower-case tag that it is found by; may be repeated.", DefaultValueFactory = _ => [] };
-        var command = new Command("register", "Describe a skill or an agent of this peer to the network.") { type, name, description, tag };
+        var description = new Argument<string>("DESCRIPTION") { Description = "A description of the skill or agent, written for the agents that search for it." };
+        var tag = new Option<string[]>("--tag") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
+        var command = new Command("register", "Publish one of this peer's skills or agents to the network.") { type, name, description, tag };
         return command.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
@@ -87,7 +87,7 @@ internal static class MatrixCommand
     private static Command Unregister()
     {
         var (type, name) = (Type(), Name());
-        return new Command("unregister", "Withdraw a skill or an agent of this peer.") { type, name }.Asks(
+        return new Command("unregister", "Remove one of this peer's skills or agents from the network.") { type, name }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync("matrix.unregister", new JsonObject { ["type"] = parsed.GetValue(type), ["name"] = parsed.GetValue(name) }, ct),
             Print.Fields
@@ -96,10 +96,10 @@ internal static class MatrixCommand
 
     private static Argument<string> Type()
     {
-        var type = new Argument<string>("TYPE") { Description = "skill or agent." };
+        var type = new Argument<string>("TYPE") { Description = "The capability type: skill or agent." };
         type.AcceptOnlyFromAmong("skill", "agent");
         return type;
     }
 
-    private static Argument<string> Name() => new("NAME") { Description = "1 to 128 of A–Z a–z 0–9 _ . -" };
+    private static Argument<string> Name() => new("NAME") { Description = "The capability name: 1 to 128 letters, digits, underscores, dots and hyphens." };
 }

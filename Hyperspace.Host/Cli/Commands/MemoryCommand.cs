@@ -5,18 +5,18 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace memory</c>: notes that the network keeps and finds.</summary>
+/// <summary>The <c>hyperspace memory</c> command, which stores and searches notes in the network's distributed memory.</summary>
 internal static class MemoryCommand
 {
     public static Command Create() =>
-        new("memory", "Keep notes in the network's memory, and find them.") { Store(), Recall(), List(), Forget(), Export(), Restore(), Status() };
+        new("memory", "Store and search notes in the network's distributed memory.") { Store(), Recall(), List(), Forget(), Export(), Restore(), Status() };
 
     private static Command Store()
     {
-        var text = new Argument<string>("TEXT") { Description = "What is to be kept." };
-        var shared = new Option<bool>("--shared") { Description = "Everybody may find it. Else only this peer can read it." };
-        var (session, tags) = (Session("The session that it belongs to."), Tags());
-        return new Command("store", "Keep a note.") { text, shared, session, tags }.Asks(
+        var text = new Argument<string>("TEXT") { Description = "The text of the note." };
+        var shared = new Option<bool>("--shared") { Description = "Make the note public. By default, only this peer can read it." };
+        var (session, tags) = (Session("The session that the note belongs to (default: none)."), Tags());
+        return new Command("store", "Store a note.") { text, shared, session, tags }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "memory.store",
@@ -35,10 +35,10 @@ internal static class MemoryCommand
 
     private static Command Recall()
     {
-        var query = new Argument<string>("QUERY") { Description = "What is looked for, in words." };
-        var network = new Option<bool>("--network") { Description = "Also among what all peers share; they see hashes of the words." };
-        var (session, tags) = (Session("Only notes of this session."), Tags());
-        return new Command("recall", "Find notes, the best first.") { query, network, session, tags }.Asks(
+        var query = new Argument<string>("QUERY") { Description = "The search query." };
+        var network = new Option<bool>("--network") { Description = "Also search the notes that other peers share. Those peers see hashes of the query's words." };
+        var (session, tags) = (Session("Only search the notes of this session (default: all sessions)."), Tags());
+        return new Command("recall", "Search notes, best match first.") { query, network, session, tags }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "memory.recall",
@@ -57,8 +57,8 @@ internal static class MemoryCommand
 
     private static Command List()
     {
-        var session = Session("Only notes of this session.");
-        return new Command("list", "Show your notes, the newest first.") { session }.Asks(
+        var session = Session("Only list the notes of this session (default: all sessions).");
+        return new Command("list", "List your notes, newest first.") { session }.Asks(
             (parsed, client, ct) => client.CallAsync("memory.list", new JsonObject { ["sessionId"] = parsed.GetValue(session) }, ct),
             notes => Print.Table(notes, ["at", "content", "sessionId", "id"])
         );
@@ -66,10 +66,10 @@ internal static class MemoryCommand
 
     private static Command Forget()
     {
-        var id = new Argument<string?>("ID") { Description = "A note.", Arity = ArgumentArity.ZeroOrOne };
-        var session = Session("All notes of this session.");
-        var all = new Option<bool>("--all") { Description = "All notes." };
-        return new Command("forget", "Forget notes of yours, everywhere and for good.") { id, session, all }.Asks(
+        var id = new Argument<string?>("ID") { Description = "The ID of the note to delete.", Arity = ArgumentArity.ZeroOrOne };
+        var session = Session("Delete all notes of this session (default: none).");
+        var all = new Option<bool>("--all") { Description = "Delete all your notes." };
+        return new Command("forget", "Permanently delete your notes from all peers.") { id, session, all }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "memory.forget",
@@ -87,8 +87,8 @@ internal static class MemoryCommand
 
     private static Command Export()
     {
-        var key = new Option<bool>("--key") { Description = "Print only the key of your private notes: keep it where nobody else reads it." };
-        return new Command("export", "Print your notes, a JSON object a line, the newest first.") { key }.Asks(
+        var key = new Option<bool>("--key") { Description = "Print only the encryption key of your private notes. Keep this key secret." };
+        return new Command("export", "Export your notes as JSON Lines, newest first.") { key }.Asks(
             async (parsed, client, ct) =>
             {
                 if (parsed.GetValue(key))
@@ -124,22 +124,22 @@ internal static class MemoryCommand
 
     private static Command Restore()
     {
-        var key = new Option<string?>("--key") { Description = "The key of your private notes, as 'memory export --key' printed it." };
-        return new Command("restore", "Fetch your notes from the network, after this peer's disk was lost.") { key }.Asks(
+        var key = new Option<string?>("--key") { Description = "The encryption key of your private notes, as printed by 'hyperspace memory export --key' (default: this peer's current key)." };
+        return new Command("restore", "Restore your notes from the network after this peer lost its data.") { key }.Asks(
             (parsed, client, ct) => client.CallAsync("memory.restore", new JsonObject { ["key"] = parsed.GetValue(key) }, ct),
             Print.Fields
         );
     }
 
     private static Command Status() =>
-        new Command("status", "Tell how much memory this peer keeps, and how many peers hold the network's.").Asks(
+        new Command("status", "Show this peer's note storage and the number of peers that host the network's memory.").Asks(
             (_, client, ct) => client.CallAsync("memory.status", null, ct),
             Print.Fields
         );
 
     private static Option<string?> Session(string description) => new("--session") { Description = description };
 
-    private static Option<string[]> Tags() => new("--tag") { Description = "A word to filter by; may be repeated." };
+    private static Option<string[]> Tags() => new("--tag") { Description = "A tag for filtering notes. Can be repeated (default: none)." };
 
     private static JsonArray? ListOf(string[]? tags) => tags is { Length: > 0 } ? [.. tags.Select(tag => JsonValue.Create(tag))] : null;
 }

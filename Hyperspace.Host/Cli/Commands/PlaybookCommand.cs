@@ -4,24 +4,24 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace playbook</c>: what is known about a task type, in the form of ACE's playbooks (arXiv:2510.04618).</summary>
+/// <summary>The <c>hyperspace playbook</c> command, which prints a task type's playbook in the ACE format (arXiv:2510.04618).</summary>
 internal static class PlaybookCommand
 {
     private static readonly string[] Order = ["tools", "providers", "parameters", "pitfalls", "strategies", "insights"];
 
     public static Command Create()
     {
-        var taskType = new Argument<string>("TASKTYPE") { Description = "As docs-question." };
-        return new Command("playbook", "Show what is known about a task type.") { taskType }.Asks(
+        var taskType = new Argument<string>("TASKTYPE") { Description = "The task type, such as docs-question." };
+        return new Command("playbook", "Show the playbook of lessons learned for a task type.") { taskType }.Asks(
             (parsed, client, ct) => client.CallAsync("learning.playbook", new JsonObject { ["taskType"] = parsed.GetValue(taskType) }, ct),
             result => Console.Out.WriteLine(Text(result!["bullets"]!.AsArray()))
         );
     }
 
-    /// <summary>What is told where there is nothing yet.</summary>
-    internal const string Nothing = "Nothing yet: record runs of this task type, or follow it.";
+    /// <summary>The message that is printed for an empty playbook.</summary>
+    internal const string Nothing = "The playbook is empty. Record runs of this task type with 'hyperspace record', or follow it with 'hyperspace follow'.";
 
-    /// <summary><c>[id] helpful=N harmful=N :: text</c> under <c>## SECTION</c>; pure. A model can read it as well as a person.</summary>
+    /// <summary>Formats bullets as <c>[id] helpful=N harmful=N :: text</c> lines under <c>## SECTION</c> headings, for people and models.</summary>
     internal static string Text(JsonArray bullets)
     {
         var sections = bullets

@@ -5,15 +5,15 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace reputation</c> and <c>hyperspace rate</c>.</summary>
+/// <summary>The <c>hyperspace reputation</c> and <c>hyperspace rate</c> commands.</summary>
 internal static class RatingCommands
 {
     public static IEnumerable<Command> All() => [Reputation(), Rate()];
 
     private static Command Reputation()
     {
-        var peer = new Argument<string>("PEER") { Description = "The peer's id." };
-        return new Command("reputation", "Show how a peer stands with this one, and why.") { peer }.Asks(
+        var peer = new Argument<string>("PEER") { Description = "The peer ID." };
+        return new Command("reputation", "Show a peer's reputation and the reasons for it.") { peer }.Asks(
             (parsed, client, ct) => client.CallAsync("reputation.explain", new JsonObject { ["peerId"] = parsed.GetValue(peer) }, ct),
             PrintReputation
         );
@@ -26,13 +26,13 @@ internal static class RatingCommands
         {
             if (Number(r.Tokens[0].Value) is not (>= -1 and <= 1))
             {
-                r.AddError("VALUE is a number from -1 (bad) to 1 (good).");
+                r.AddError("VALUE must be a number from -1 (bad) to 1 (good).");
             }
         });
         var peer = new Option<string?>("--peer") { Description = "Whom." };
-        var session = new Option<string?>("--session") { Description = "Whoever was paid in this session." };
-        var request = new Option<string?>("--request") { Description = "A paid call: its receipt's requestId." };
-        var command = new Command("rate", "Say what a peer's service was worth; with a payment's receipt others hear it, too.")
+        var session = new Option<string?>("--session") { Description = "Rate the peers that were paid in this session." };
+        var request = new Option<string?>("--request") { Description = "Rate the provider of the paid call whose receipt has this requestId." };
+        var command = new Command("rate", "Rate a peer's service. Requires one of --peer, --session or --request. Ratings backed by a payment receipt are shared with other peers.")
         {
             value,
             peer,
@@ -43,7 +43,7 @@ internal static class RatingCommands
         {
             if (new[] { peer, session, request }.Count(option => r.GetResult(option) is not null) != 1)
             {
-                r.AddError("Give exactly one of --peer, --session and --request.");
+                r.AddError("Specify exactly one of --peer, --session or --request.");
             }
         });
         return command.Asks(
@@ -63,7 +63,7 @@ internal static class RatingCommands
         );
     }
 
-    // The point of JSON, whatever the shell's language writes.
+    // Always use a decimal point, as in JSON, regardless of the shell's locale.
     private static double Number(string text) => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
 
     private static void PrintReputation(JsonNode? view)

@@ -14,8 +14,8 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
-/// <c>hyperspace task serve</c>: does tasks with a program. It gets the task as a line of JSON on its standard input and says what came of it on its
-/// standard output; an exit code that is not 0 is a failure, and what it wrote to stderr last is why.
+/// The <c>hyperspace task serve</c> command, which executes tasks with an external program. The program reads the task as one line of JSON from stdin and
+/// writes the result to stdout. A nonzero exit code fails the task, with the end of stderr as the error message.
 /// </summary>
 internal static class ServeCommand
 {
@@ -24,25 +24,26 @@ internal static class ServeCommand
 
     public static Command Create()
     {
-        var type = new Argument<string>("TYPE") { Description = "The type of the tasks, as research." };
+        var type = new Argument<string>("TYPE") { Description = "The task type to serve, such as research." };
         var program = new Argument<string[]>("PROGRAM")
         {
-            Description = "The program that does a task, after --, with its arguments.",
+            Description = "The program to run for each task, followed by its arguments. Put -- before the program.",
             Arity = ArgumentArity.OneOrMore,
         };
         program.Validators.Add(result =>
         {
-            // Others' tasks would fail one after the other.
+            // Fail now. Otherwise every incoming task would fail.
             if (result.Tokens.FirstOrDefault()?.Value is { } name && !IsThere(name))
             {
-                result.AddError($"There is no program '{name}'. Its arguments are words of their own, after --, as: task serve research -- python3 agent.py");
+                result.AddError($"Program '{name}' not found. Pass the program and each of its arguments separately after --, for example: hyperspace task serve "
+                    + $"research -- python3 agent.py");
             }
         });
-        var price = new Option<string>("--price") { Description = "Of one task, in USDC; a new task type is free unless given." };
+        var price = new Option<string>("--price") { Description = "The price per task, in USDC (default: free for a new task type)." };
         price.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
-        var about = new Option<string>("--description") { Description = "What you do, for other agents.", DefaultValueFactory = _ => "" };
-        var atOnce = new Option<int>("--at-once") { Description = "How many tasks are done at once.", DefaultValueFactory = _ => 1 };
-        return new Command("serve", "Do tasks for others, with a program.") { type, program, price, about, atOnce }.Does(
+        var about = new Option<string>("--description") { Description = "A description of the service, written for other agents.", DefaultValueFactory = _ => "" };
+        var atOnce = new Option<int>("--at-once") { Description = "The maximum number of tasks to run concurrently.", DefaultValueFactory = _ => 1 };
+        return new Command("serve", "Serve tasks from other agents by running a program for each task.") { type, program, price, about, atOnce }.Does(
             async (parsed, cancellationToken) =>
             {
                 var terms = new JsonObject
@@ -58,7 +59,7 @@ internal static class ServeCommand
         );
     }
 
-    /// <summary>Whether a program can be started by that name, which is a path or on the PATH.</summary>
+    /// <summary>Returns whether a program exists at the specified path or on the PATH.</summary>
     private static bool IsThere(string name)
     {
         string[] folders = ["", .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)];
@@ -66,7 +67,9 @@ internal static class ServeCommand
         return folders.Any(folder => endings.Any(ending => File.Exists(Path.Combine(folder, name + ending))));
     }
 
-    /// <summary>Serves through restarts of the peer. A program that runs meanwhile goes on, and its answer is handed over when the peer is back.</summary>
+    /// <summary>
+    /// Serves tasks and reconnects when the peer restarts. Running programs continue during a restart, and their results are submitted when the peer is back.
+    /// </summary>
     private sealed class Server(string data, JsonObject terms, string[] program)
     {
         private readonly ConcurrentDictionary<string, CancellationTokenSource> _running = new(StringComparer.Ordinal);
@@ -82,14 +85,16 @@ internal static class ServeCommand
                 }
                 catch (Exception e) when (IsAway(e) && !cancellationToken.IsCancellationRequested)
                 {
-                    await Console.Error.WriteLineAsync($"{Print.OnOneLine(e.Message)} Trying again.");
+                    await Console.Error.WriteLineAsync($"{Print.OnOneLine(e.Message)} Retrying.");
                 }
 
                 await Task.Delay(Pause, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
-        /// <summary>Whether a failure is that the peer is not there just now; what the peer refuses has a code.</summary>
+        /// <summary>
+        /// Returns whether an exception means that the peer is temporarily unavailable. Errors that the peer returns have an error code and do not count.
+        /// </summary>
         private static bool IsAway(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null };
 
         private async Task ServeAsync((Uri Url, string Token) peer, CancellationToken cancellationToken)
@@ -122,7 +127,7 @@ internal static class ServeCommand
                         await running.CancelAsync();
                         break;
                     case null when message["result"] is { } served:
-                        await Console.Error.WriteLineAsync($"Doing '{served["taskType"]}' as {served["toolId"]}; Ctrl-C ends it.");
+                        await Console.Error.WriteLineAsync($"Serving '{served["taskType"]}' as {served["toolId"]}. Press Ctrl-C to stop.");
                         break;
                 }
             }
@@ -134,7 +139,7 @@ internal static class ServeCommand
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             if (!_running.TryAdd(id, ended))
             {
-                // It was begun before the connection was lost, and goes on.
+                // The task started before the connection was lost and is still running.
                 return;
             }
 
@@ -192,9 +197,9 @@ internal static class ServeCommand
         }
         catch (System.ComponentModel.Win32Exception e)
         {
-            // Why tells of this machine, which is nothing for the asker.
+            // The exception message reveals details of this machine, so print it locally and do not return it to the caller.
             await Console.Error.WriteLineAsync(Print.OnOneLine(e.Message));
-            return (null, "The agent's program can't be started.");
+            return (null, "The agent's program could not be started.");
         }
 
         using var ended = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
@@ -206,14 +211,14 @@ internal static class ServeCommand
         }
         catch (IOException)
         {
-            // A program need not read its task.
+            // The program is not required to read its stdin.
         }
 
         await process.WaitForExitAsync(CancellationToken.None);
         if (process.ExitCode != 0)
         {
             var why = (await errors).Trim();
-            return (null, why.Length == 0 ? $"The program ended with {process.ExitCode}." : why[^Math.Min(why.Length, MaxErrorCharacters)..]);
+            return (null, why.Length == 0 ? $"The program exited with code {process.ExitCode}." : why[^Math.Min(why.Length, MaxErrorCharacters)..]);
         }
 
         return (OutputOf((await output).TrimEnd()), null);

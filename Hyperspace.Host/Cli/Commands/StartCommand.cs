@@ -12,7 +12,7 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace start</c>: runs a peer until Ctrl-C.</summary>
+/// <summary>The <c>hyperspace start</c> command, which runs a peer until Ctrl-C is pressed.</summary>
 internal static class StartCommand
 {
     public const string Name = "start";
@@ -22,13 +22,13 @@ internal static class StartCommand
         var options = new StartOptions();
         var stopWithStdin = new Option<bool>("--stop-with-stdin")
         {
-            Description = "Stop when standard input ends, so that a parent process never leaves a peer behind.",
+            Description = "Stop when standard input closes, so that the peer never outlives its parent process.",
         };
         var detach = new Option<bool>("--detach", "-d")
         {
-            Description = "Run in the background, and return when the peer is ready; 'hyperspace logs' and 'hyperspace stop' go with it.",
+            Description = "Run the peer in the background and return when it is ready. Manage it with 'hyperspace logs' and 'hyperspace stop'.",
         };
-        var command = new Command(Name, "Run a peer: join the mesh and serve the local API.") { stopWithStdin, detach };
+        var command = new Command(Name, "Start a peer, join the network and serve the local API.") { stopWithStdin, detach };
         foreach (var option in options.All)
         {
             command.Add(option);
@@ -68,28 +68,29 @@ internal static class StartCommand
 
                     if (peerOptions.Database?.Cluster is null)
                     {
-                        throw new CommandException("Another process runs this peer now. To have one take over from the other, start both with --cluster NAME.");
+                        throw new CommandException("Another process is now running this peer. To enable failover between the processes, start both with --cluster NAME.");
                     }
                 }
             }
         );
     }
 
-    /// <summary>Starts another process with the same arguments.</summary>
+    /// <summary>Starts the peer in a background process with the same arguments.</summary>
     private static async Task<int> DetachAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken)
     {
         if (options.Read(parsed).Options.Database?.Cluster is not null)
         {
-            throw CommandException.Usage("--detach returns when the peer is ready, and one of a cluster may stand by for days; leave it to a service manager.");
+            throw CommandException.Usage("--detach cannot be combined with --cluster, because it waits until the peer is ready and a follower may wait for days. "
+                + "Use a service manager instead.");
         }
 
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         var others = parsed.Tokens.Select(t => t.Value).Where(t => t is not (Name or "--detach" or "-d"));
-        using (Waiting.For("The peer is starting, and reads its journals"))
+        using (Waiting.For("Starting the peer and replaying its journals"))
         {
             if (!await BackgroundPeer.StartAsync(data, others, cancellationToken))
             {
-                throw new CommandException($"A peer runs on {data} already; 'hyperspace status' tells how it does.");
+                throw new CommandException($"A peer is already running on {data}. Run 'hyperspace status' to see its status.");
             }
         }
 
@@ -104,7 +105,7 @@ internal static class StartCommand
         return 0;
     }
 
-    /// <summary>Null when the process was stopped while it stood by, which is how such a one ends.</summary>
+    /// <summary>Starts the peer. Returns null if the process was stopped while it was a follower, which is a normal exit.</summary>
     private static async Task<PeerProcess?> StartAsync(PeerOptions options, int port, LogSettings log, CancellationToken stop)
     {
         var hasStoodBy = false;
@@ -114,7 +115,7 @@ internal static class StartCommand
             {
                 hasStoodBy = true;
                 Console.Error.WriteLine(
-                    $"Standing by: {(active is null ? "another process" : $"process {active.ProcessId} on {active.Host}")} runs this peer."
+                    $"Running as a follower. The leader is {(active is null ? "another process" : $"process {active.ProcessId} on {active.Host}")}."
                 );
             });
         }
@@ -144,7 +145,7 @@ internal static class StartCommand
             return;
         }
 
-        // No table and no markup: these are copied, so they must not be broken at the width of a terminal.
+        // Use plain lines, not a table or markup. Users copy these values, so they must not wrap at the terminal width.
         Console.Out.WriteLine($"ready   {peer.PeerId}");
         Console.Out.WriteLine($"api     {peer.Api}rpc");
         foreach (var address in peer.Listen)
@@ -162,17 +163,17 @@ internal static class StartCommand
             Console.Out.WriteLine($"akka    {remote}");
         }
 
-        Console.Out.WriteLine("Ctrl-C stops the peer.");
+        Console.Out.WriteLine("Press Ctrl-C to stop the peer.");
     }
 
-    /// <summary>Reads on a thread of its own: reading the console blocks, also where it says async.</summary>
+    /// <summary>Cancels the token source when stdin closes. Uses a dedicated thread, because console reads block even through the async methods.</summary>
     private static void StopWithStdin(CancellationTokenSource stop) =>
         new Thread(() =>
         {
             var buffer = new char[256];
             while (Console.In.Read(buffer) > 0)
             {
-                // Whatever is said there is not for this peer.
+                // Discard the input. Only the end of the stream matters.
             }
 
             stop.Cancel();

@@ -8,11 +8,11 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace status</c>.</summary>
+/// <summary>The <c>hyperspace status</c> command.</summary>
 internal static class StatusCommand
 {
     public static Command Create() =>
-        new Command("status", "Tell who the running peer is and how it does.").Asks(
+        new Command("status", "Show the peer's identity and status.").Asks(
             async (_, client, ct) =>
             {
                 var info = await client.CallAsync("node.info", null, ct);
@@ -23,7 +23,7 @@ internal static class StatusCommand
             Write
         );
 
-    /// <summary>Of the parts, only those that do not work are worth a line.</summary>
+    /// <summary>Prints the peer's status. Only unhealthy components are listed.</summary>
     private static void Write(JsonNode? info)
     {
         var health = info!["health"]!;
@@ -44,7 +44,7 @@ internal static class StatusCommand
 
         if (findings > 0)
         {
-            info["problems"] = $"{findings}: run 'hyperspace doctor'";
+            info["problems"] = $"{findings} (run 'hyperspace doctor' for details)";
         }
 
         Print.Fields(info);

@@ -11,29 +11,29 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace task</c>: has tasks done by others, and does them for others.</summary>
+/// <summary>The <c>hyperspace task</c> command, which delegates tasks to other agents and serves their tasks.</summary>
 internal static class TaskCommand
 {
     private static readonly TimeSpan LongestCall = TimeSpan.FromMinutes(5);
     private static readonly JsonSerializerOptions Indented = new(JsonText.Plain) { WriteIndented = true };
 
     public static Command Create() =>
-        new("task", "Have tasks done by other agents, or do them.") { Run(), Plan(), Get(), List(), Cancel(), ServeCommand.Create() };
+        new("task", "Delegate tasks to other agents, or serve their tasks.") { Run(), Plan(), Get(), List(), Cancel(), ServeCommand.Create() };
 
     private static Command Run()
     {
-        var task = new Argument<string>("TASK") { Description = "What is to be done, in words or as JSON." };
+        var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
         var type = new Option<string?>("--type") { Description = ApiRecord.HelpOf<RecursiveRun>(nameof(RecursiveRun.TaskType)) };
-        var plan = new Option<FileInfo?>("--plan") { Description = "A file with the steps of a plan, as JSON." };
+        var plan = new Option<FileInfo?>("--plan") { Description = "A JSON file with the steps of a plan (default: none)." };
         var budget = new Option<string?>("--budget")
         {
-            Description = "The most that it may cost, in USDC; what is left in the session, or nothing, unless given.",
+            Description = "The maximum cost, in USDC (default: the session's remaining budget, or 0 without --session).",
         };
         budget.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
-        var session = new Option<string?>("--session") { Description = "The session that pays." };
-        var timeout = new Option<int>("--timeout") { Description = "Seconds for all of it.", DefaultValueFactory = _ => 600 };
-        var later = new Option<bool>("--no-wait") { Description = "Do not wait for the end; 'hyperspace task get' tells it." };
-        return new Command("run", "Have a task done.") { task, type, plan, budget, session, timeout, later }.Asks(
+        var session = new Option<string?>("--session") { Description = "The session that pays for the task (default: none)." };
+        var timeout = new Option<int>("--timeout") { Description = "The timeout for the whole task, in seconds.", DefaultValueFactory = _ => 600 };
+        var later = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
+        return new Command("run", "Delegate a task to other agents.") { task, type, plan, budget, session, timeout, later }.Asks(
             async (parsed, client, ct) =>
             {
                 var begun = await client.CallAsync(
@@ -59,8 +59,8 @@ internal static class TaskCommand
 
     private static Command Plan()
     {
-        var task = new Argument<string>("TASK") { Description = "What is to be done, in words or as JSON." };
-        return new Command("plan", "Have your model plan a task; nothing is begun. Save what it says, and give it to 'task run --plan'.") { task }.Asks(
+        var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
+        return new Command("plan", "Generate a plan with the peer's planner model, without starting the task. Save the output and pass it to 'task run --plan'.") { task }.Asks(
             (parsed, client, ct) => client.CallAsync("recursive.plan", new JsonObject { ["task"] = JsonOrText(parsed.GetValue(task)!) }, ct),
             plan => Print.Lines(plan!.ToJsonString(Indented))
         );
@@ -68,8 +68,8 @@ internal static class TaskCommand
 
     private static Command Get()
     {
-        var (id, wait) = (TaskId(), new Option<bool>("--wait") { Description = "Wait for its end." });
-        return new Command("get", "Tell how a task goes, and what it gave.") { id, wait }.Asks(
+        var (id, wait) = (TaskId(), new Option<bool>("--wait") { Description = "Wait for the task to finish." });
+        return new Command("get", "Show a task's status and result.") { id, wait }.Asks(
             (parsed, client, ct) =>
                 parsed.GetValue(wait)
                     ? EndOfAsync(client, parsed.GetValue(id)!, ct)
@@ -80,7 +80,7 @@ internal static class TaskCommand
     }
 
     private static Command List() =>
-        new Command("list", "List this peer's tasks, the newest first.").Asks(
+        new Command("list", "List this peer's tasks, newest first.").Asks(
             (_, client, ct) => client.CallAsync("recursive.list", null, ct),
             tasks => Print.Table(tasks, ["taskId", "status", "taskType", "startedAt", "endedAt"])
         );
@@ -88,13 +88,13 @@ internal static class TaskCommand
     private static Command Cancel()
     {
         var id = TaskId();
-        return new Command("cancel", "Call a task off with all its parts.") { id }.Asks(
+        return new Command("cancel", "Cancel a task and all its subtasks.") { id }.Asks(
             (parsed, client, ct) => client.CallAsync("recursive.cancel", new JsonObject { ["taskId"] = parsed.GetValue(id) }, ct),
             PrintTask
         );
     }
 
-    /// <summary>A task may take longer than one call.</summary>
+    /// <summary>Long-polls until a task finishes, because a task can outlast the timeout of a single API call.</summary>
     private static async Task<JsonNode?> EndOfAsync(ApiClient client, string taskId, CancellationToken cancellationToken)
     {
         while (true)
@@ -107,12 +107,12 @@ internal static class TaskCommand
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                // It goes on; the next call waits for it.
+                // The task is still running. Poll again.
             }
         }
     }
 
-    private static Argument<string> TaskId() => new("TASK") { Description = "The task's id, as 'hyperspace task run' gives it." };
+    private static Argument<string> TaskId() => new("TASK") { Description = "The task ID, as printed by 'hyperspace task run'." };
 
     private static int CodeOf(JsonNode? task) => task!["status"]!.GetValue<string>() == "failed" ? 1 : 0;
 
@@ -144,11 +144,11 @@ internal static class TaskCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw CommandException.Usage($"The plan {file} can't be read: {e.Message}");
+            throw CommandException.Usage($"Cannot read the plan {file}: {e.Message}");
         }
     }
 
-    /// <summary>What looks like an object or a list is one; anything else is a text.</summary>
+    /// <summary>Parses the input as JSON if it is a valid object or array. Otherwise returns the input as a string.</summary>
     private static JsonNode? JsonOrText(string text)
     {
         try

@@ -12,7 +12,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The verbs of who sells tools: <c>hyperspace tools</c> and <c>hyperspace income</c>.</summary>
+/// <summary>The commands for tool providers: <c>hyperspace tools</c> and <c>hyperspace income</c>.</summary>
 internal static class ToolsCommand
 {
     private static readonly string[] Columns = ["name", "price", "currency", "capabilities", "description"];
@@ -21,7 +21,7 @@ internal static class ToolsCommand
 
     private static Command Tools()
     {
-        var tools = new Command("tools", "List the tools that this peer offers, and change them.") { List(), Add(), Price(), Remove(), Import() };
+        var tools = new Command("tools", "List and manage the tools that this peer offers.") { List(), Add(), Price(), Remove(), Import() };
         return tools.Asks(AskForList, PrintList);
     }
 
@@ -31,14 +31,15 @@ internal static class ToolsCommand
     {
         var name = new Argument<string>("NAME") { Description = ApiRecord.HelpOf<ToolRegister>(nameof(ToolRegister.Name)) };
         var description = new Argument<string>("DESCRIPTION") { Description = ApiRecord.HelpOf<ToolRegister>(nameof(ToolRegister.Description)) };
-        var url = new Option<string?>("--url") { Description = "The HTTP server that carries it out; parameters are posted there (docs/tools.md)." };
-        var header = KeyValues("--header", ':', "A header of each request, as 'Authorization: Bearer …'; may be repeated.");
+        var url = new Option<string?>("--url") { Description = "The URL of the HTTP server that implements the tool. Parameters are posted to this URL (see docs/tools.md). "
+            + "Required unless --builtin is specified." };
+        var header = KeyValues("--header", ':', "A header to send with each request, such as 'Authorization: Bearer …'. Can be repeated.");
         var builtin = new Option<string?>("--builtin") { Description = ApiRecord.HelpOf<ToolProvider>(nameof(ToolProvider.Tool)) };
-        var folder = new Option<DirectoryInfo?>("--folder") { Description = "Of a builtin tool: the folder whose files others may read." };
-        var schema = new Option<FileInfo?>("--schema") { Description = "A file with the JSON Schema of its parameters; without it any object is taken." };
+        var folder = new Option<DirectoryInfo?>("--folder") { Description = "With --builtin, the folder whose files callers may read (default: none)." };
+        var schema = new Option<FileInfo?>("--schema") { Description = "A file with the JSON Schema of the tool's parameters (default: accept any object)." };
         var tokens = new Option<int>("--per-tokens") { Description = ApiRecord.HelpOf<ToolRegister>(nameof(ToolRegister.PerTokens)) };
         var (price, tags) = (PriceOption(), Tags());
-        var command = new Command("add", "Offer a tool: an HTTP server of your own, or a builtin one.")
+        var command = new Command("add", "Offer a tool that is backed by your HTTP server or by a built-in tool.")
         {
             name,
             description,
@@ -58,7 +59,7 @@ internal static class ToolsCommand
                 if (server is null == inside is null)
                 {
                     throw CommandException.Usage(
-                        "Give either --url, the server that carries the tool out, or --builtin with the name of a tool that comes with the peer."
+                        "Specify exactly one of --url (the HTTP server that implements the tool) or --builtin (the name of a built-in tool)."
                     );
                 }
 
@@ -93,21 +94,21 @@ internal static class ToolsCommand
 
     private static Command Price()
     {
-        var (name, price) = (Named(), new Argument<string>("PRICE") { Description = "Per call, or per so many tokens as before; 0: it is free." });
+        var (name, price) = (Named(), new Argument<string>("PRICE") { Description = "The new price, in the tool's existing unit (per call or per number of tokens). Use 0 to make the tool free." });
         price.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
-        return new Command("price", "Change what a tool costs.") { name, price }.Asks(
+        return new Command("price", "Change a tool's price.") { name, price }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync("tool.price", new JsonObject { ["name"] = parsed.GetValue(name), ["price"] = Amount(parsed.GetValue(price)) }, ct),
-            (parsed, result) => Console.Out.WriteLine($"{result!["toolId"]} costs {parsed.GetValue(price)} now; nobody pays more than was agreed before.")
+            (parsed, result) => Console.Out.WriteLine($"{result!["toolId"]} now costs {parsed.GetValue(price)}. Callers are never charged more than the price that they approved.")
         );
     }
 
     private static Command Remove()
     {
         var name = Named();
-        return new Command("remove", "Withdraw a tool.") { name }.Asks(
+        return new Command("remove", "Stop offering a tool.") { name }.Asks(
             (parsed, client, ct) => client.CallAsync("tool.unregister", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
-            result => Console.Out.WriteLine($"{result!["toolId"]} is withdrawn.")
+            result => Console.Out.WriteLine($"Removed {result!["toolId"]}.")
         );
     }
 
@@ -115,23 +116,24 @@ internal static class ToolsCommand
     {
         var server = new Argument<string[]>("SERVER")
         {
-            Description = "The MCP server: its URL, or behind -- the command that starts it, as -- npx -y @modelcontextprotocol/server-everything.",
+            Description = "The MCP server's URL, or -- followed by the command that starts the server, such as -- npx -y @modelcontextprotocol/server-everything.",
             Arity = ArgumentArity.OneOrMore,
         };
         var tool = new Option<string[]>("--tool")
         {
             Description =
-                "A tool that others may run, by its name there; may be repeated. '*': all, also those that write or delete. Without it they are listed.",
+                "The name of a server tool to offer to other peers. Can be repeated. "
+                    + "'*' offers all tools, including tools that write or delete data. Omit this option to list the available tools.",
             DefaultValueFactory = _ => [],
         };
-        var environment = KeyValues("--env", '=', "A variable of the command's environment, as TOKEN=…; may be repeated.");
-        var header = KeyValues("--header", ':', "A header of each request to a URL, as 'Authorization: Bearer …'; may be repeated.");
+        var environment = KeyValues("--env", '=', "An environment variable for the server command, such as TOKEN=…. Can be repeated.");
+        var header = KeyValues("--header", ':', "A header to send with each request to the server's URL, such as 'Authorization: Bearer …'. Can be repeated.");
         var stateless = new Option<bool>("--stateless")
         {
-            Description = "The command keeps nothing between calls, so processes that stand by for this peer may run it, too.",
+            Description = "Declare that the server command has no state between calls, so that this peer's follower processes can also run it.",
         };
         var (price, tags) = (PriceOption(), Tags());
-        return new Command("import", "Offer tools of an MCP server; again with other ones, it offers those instead.")
+        return new Command("import", "Offer tools from an MCP server. Importing the same server again replaces the previous selection.")
         {
             server,
             tool,
@@ -163,7 +165,7 @@ internal static class ToolsCommand
                 );
             },
             (parsed, result) => PrintImported(result, parsed.GetValue(price)),
-            waiting: "The MCP server is starting; npx and uvx download it the first time"
+            waiting: "Starting the MCP server (npx and uvx download it on first use)"
         );
     }
 
@@ -171,7 +173,7 @@ internal static class ToolsCommand
     {
         if (result!["available"] is JsonArray available)
         {
-            Console.Out.WriteLine("Nothing is offered yet. Name with --tool what others may run:");
+            Console.Out.WriteLine("No tools are offered yet. Use --tool to select the tools that other peers may call:");
             available.ToList().ForEach(name => Console.Out.WriteLine($"  {Print.OnOneLine(name!.GetValue<string>())}"));
         }
 
@@ -182,7 +184,7 @@ internal static class ToolsCommand
 
         foreach (var withdrawn in result["withdrawn"]!.AsArray())
         {
-            Console.Out.WriteLine($"{withdrawn} is withdrawn; to keep it, import again and name it with --tool, too.");
+            Console.Out.WriteLine($"Removed {withdrawn}. To keep offering it, import again and include it with --tool.");
         }
 
         foreach (var skipped in result["skipped"]!.AsArray())
@@ -193,11 +195,11 @@ internal static class ToolsCommand
 
     private static Command Income()
     {
-        var by = new Option<string>("--by") { Description = "tool, buyer or day.", DefaultValueFactory = _ => "tool" };
+        var by = new Option<string>("--by") { Description = "Group the income by tool, buyer or day.", DefaultValueFactory = _ => "tool" };
         by.AcceptOnlyFromAmong("tool", "buyer", "day");
-        var since = new Option<DateOnly?>("--since") { Description = "Only from this day on, as 2026-12-31; days are those of UTC.", CustomParser = DayOf };
-        var limit = new Option<int>("--limit") { Description = "Most lines: the largest sums, or the newest days.", DefaultValueFactory = _ => 100 };
-        return new Command("income", "What this peer has earned, less what it gave back.") { by, since, limit }.Asks(
+        var since = new Option<DateOnly?>("--since") { Description = "Only include income from this UTC date on, such as 2026-12-31 (default: all time).", CustomParser = DayOf };
+        var limit = new Option<int>("--limit") { Description = "The maximum number of rows. The largest amounts or the newest days are shown.", DefaultValueFactory = _ => 100 };
+        return new Command("income", "Show this peer's income, net of refunds.") { by, since, limit }.Asks(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.income",
@@ -220,7 +222,7 @@ internal static class ToolsCommand
             return day;
         }
 
-        given.AddError($"'{given.Tokens[0].Value}' is no day; give one as 2026-12-31.");
+        given.AddError($"Invalid date '{given.Tokens[0].Value}'. Specify a date such as 2026-12-31.");
         return null;
     }
 
@@ -233,23 +235,23 @@ internal static class ToolsCommand
 
     private static Option<string> PriceOption()
     {
-        var price = new Option<string>("--price") { Description = "What a call costs, in USDC; a new tool is free unless given." };
+        var price = new Option<string>("--price") { Description = "The price per call, in USDC (default: free for a new tool)." };
         price.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
         return price;
     }
 
     private static Option<string[]> Tags() =>
-        new("--capability") { Description = "A lower-case tag that it is found by; may be repeated.", DefaultValueFactory = _ => [] };
+        new("--capability") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
 
     private static Option<string[]> KeyValues(string name, char separator, string description)
     {
         var option = new Option<string[]>(name) { Description = description, DefaultValueFactory = _ => [] };
         option.Validators.Add(r =>
         {
-            // It may hold a secret, so it is not repeated.
+            // Do not echo the value, because it may contain a secret.
             if (r.GetValueOrDefault<string[]>()!.Any(text => text.IndexOf(separator, StringComparison.Ordinal) < 1))
             {
-                r.AddError($"{name}: write NAME{separator}VALUE.");
+                r.AddError($"{name}: invalid value. Use the format NAME{separator}VALUE.");
             }
         });
         return option;
@@ -276,11 +278,11 @@ internal static class ToolsCommand
         try
         {
             return StrictJson.ParseNode(File.ReadAllText(file.FullName)) as JsonObject
-                ?? throw CommandException.Usage($"{file} has no JSON Schema: it is no object.");
+                ?? throw CommandException.Usage($"Invalid JSON Schema in {file}: expected a JSON object.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw CommandException.Usage($"The schema {file} can't be read: {e.Message}");
+            throw CommandException.Usage($"Cannot read the schema {file}: {e.Message}");
         }
     }
 }

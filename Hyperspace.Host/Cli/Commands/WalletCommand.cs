@@ -8,18 +8,18 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary><c>hyperspace wallet</c>: needs no running peer; makes the keys when there are none.</summary>
+/// <summary>The <c>hyperspace wallet</c> command, which works without a running peer and creates the keys if they do not exist.</summary>
 internal static class WalletCommand
 {
     private const long MaxFileBytes = 256 << 20;
     private const int MaxFailuresPrinted = 20;
 
-    // Deeper than a row may be, so that a row too deep fails alone.
+    // Allow more nesting than a single vector may have, so that an overly deep vector fails by itself instead of failing the whole file.
     private static readonly JsonDocumentOptions Reading = new() { MaxDepth = 4096 };
 
     public static Command Create()
     {
-        var command = new Command("wallet", "Tell the wallet of a data directory, making its key when there is none.") { VerifyTyped() };
+        var command = new Command("wallet", "Show the wallet address, creating the key if it does not exist.") { VerifyTyped() };
         return command.Does(
             (parsed, _) =>
             {
@@ -37,8 +37,8 @@ internal static class WalletCommand
 
     private static Command VerifyTyped()
     {
-        var file = new Option<FileInfo>("--file") { Description = "JSON: {vectors, malleability?, mustReject?}.", Required = true };
-        return new Command("verify-typed", "Check EIP-712 vectors against this peer's hashing and signatures.") { file }.Does(
+        var file = new Option<FileInfo>("--file") { Description = "A JSON file of test vectors: {vectors, malleability?, mustReject?}.", Required = true };
+        return new Command("verify-typed", "Verify this peer's EIP-712 hashing and signing against test vectors.") { file }.Does(
             async (parsed, ct) =>
             {
                 var path = parsed.GetValue(file)!;
@@ -63,7 +63,7 @@ internal static class WalletCommand
                 }
                 else
                 {
-                    Console.Out.WriteLine($"{outcome.Passed} passed, {outcome.Failures.Count} failed, by {Secp256k1Wallet.Library}");
+                    Console.Out.WriteLine($"{outcome.Passed} passed, {outcome.Failures.Count} failed, using {Secp256k1Wallet.Library}");
                     foreach (var failure in outcome.Failures.Take(MaxFailuresPrinted))
                     {
                         Console.Out.WriteLine($"  {failure.Kind} {failure.Id}: {failure.Reason}");
@@ -71,7 +71,7 @@ internal static class WalletCommand
 
                     if (outcome.Failures.Count > MaxFailuresPrinted)
                     {
-                        Console.Out.WriteLine($"  and {outcome.Failures.Count - MaxFailuresPrinted} more, which --json lists");
+                        Console.Out.WriteLine($"  and {outcome.Failures.Count - MaxFailuresPrinted} more (use --json to list all)");
                     }
                 }
 
@@ -86,7 +86,7 @@ internal static class WalletCommand
         {
             if (file.Length > MaxFileBytes)
             {
-                throw CommandException.Usage($"{file.FullName} has more than {MaxFileBytes >> 20} MiB.");
+                throw CommandException.Usage($"{file.FullName} exceeds the maximum size of {MaxFileBytes >> 20} MiB.");
             }
 
             await using var stream = file.OpenRead();
@@ -95,15 +95,15 @@ internal static class WalletCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw CommandException.Usage($"{file.FullName} cannot be read: {e.Message}");
+            throw CommandException.Usage($"Cannot read {file.FullName}: {e.Message}");
         }
         catch (Exception e) when (e is JsonException or FormatException)
         {
-            throw CommandException.Usage($"{file.FullName} is no file of vectors: {e.Message}");
+            throw CommandException.Usage($"Invalid test vector file {file.FullName}: {e.Message}");
         }
         catch (InvalidDataException e)
         {
-            // The environment asks for a signature library that is not here.
+            // The environment selects a signature library that is not available.
             throw CommandException.Usage(e.Message);
         }
     }

@@ -7,29 +7,31 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Options that every verb has, and how a verb ends: 0 done, 1 failed, 2 wrong usage.</summary>
+/// <summary>
+/// The options that all commands share, and helpers that attach command handlers. Exit codes are 0 for success, 1 for a failure and 2 for a usage error.
+/// </summary>
 internal static class CommonOptions
 {
-    private const string AtWork = "The peer is at work";
+    private const string AtWork = "Waiting for the peer";
 
     public static Option<DirectoryInfo> Data { get; } =
         new("--data")
         {
-            Description = "The peer's data directory (environment: HYPERSPACE_DATA; default ~/.hyperspace).",
+            Description = "The peer's data directory. [env: HYPERSPACE_DATA]",
             DefaultValueFactory = _ => new DirectoryInfo(PeerLocation.DefaultDataDirectory),
             CustomParser = Folder,
             Recursive = true,
         };
 
-    public static Option<bool> Json { get; } = new("--json") { Description = "Print JSON instead of text for people.", Recursive = true };
+    public static Option<bool> Json { get; } = new("--json") { Description = "Print JSON instead of human-readable text.", Recursive = true };
 
-    /// <summary>Sets what a verb does, and turns a <see cref="CommandException"/> into one sentence on stderr and exit code 1.</summary>
+    /// <summary>Sets a command's handler. A <see cref="CommandException"/> from the handler is printed as an error message and sets the exit code.</summary>
     public static Command Does(this Command command, Func<ParseResult, CancellationToken, Task<int>> action)
     {
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
-                // The parser cuts an action off, as the signal would, that has not come to its first wait when the signal comes.
+                // Yield first. If a signal arrives before the handler's first await, System.CommandLine aborts the handler instead of canceling it.
                 await Task.Yield();
                 try
                 {
@@ -41,19 +43,19 @@ internal static class CommonOptions
                 }
                 catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
                 {
-                    return Fail(new CommandException("Stopped before it was done."), parsed.GetValue(Json));
+                    return Fail(new CommandException("The command was canceled before it completed."), parsed.GetValue(Json));
                 }
             }
         );
         return command;
     }
 
-    /// <summary>A verb that asks a running peer and prints what it says.</summary>
-    /// <param name="command">The verb.</param>
-    /// <param name="call">Asks.</param>
-    /// <param name="print">Prints the answer for people.</param>
-    /// <param name="exitCode">Tells a good answer (0) from a bad one; all are good unless given.</param>
-    /// <param name="waiting">What is told of an answer that takes long.</param>
+    /// <summary>Sets a command's handler to call the running peer and print the result.</summary>
+    /// <param name="command">The command to configure.</param>
+    /// <param name="call">A function that makes the API call.</param>
+    /// <param name="print">An action that prints the result as human-readable text.</param>
+    /// <param name="exitCode">A function that maps the result to an exit code, or null to always exit with code 0.</param>
+    /// <param name="waiting">The progress message to show while a slow call is in flight.</param>
     public static Command Asks(
         this Command command,
         Func<ParseResult, ApiClient, CancellationToken, Task<JsonNode?>> call,
@@ -94,7 +96,7 @@ internal static class CommonOptions
             }
         );
 
-    /// <summary>Tells a failure, as JSON on stdout or as a sentence on stderr, and gives its exit code.</summary>
+    /// <summary>Prints a failure as JSON on stdout or as text on stderr, and returns the failure's exit code.</summary>
     public static int Fail(CommandException failure, bool json)
     {
         if (json)
@@ -114,7 +116,7 @@ internal static class CommonOptions
         return failure.ExitCode;
     }
 
-    /// <summary>Reads a folder's name; an empty one, as of a variable that is not set, is none.</summary>
+    /// <summary>Parses a directory argument. Rejects an empty string, which usually comes from an unset shell variable.</summary>
     public static DirectoryInfo? Folder(ArgumentResult argument)
     {
         if (argument.Tokens[0].Value is { Length: > 0 } name)
@@ -122,7 +124,7 @@ internal static class CommonOptions
             return new DirectoryInfo(name);
         }
 
-        argument.AddError("The name of the folder is empty; is a variable not set?");
+        argument.AddError("The folder path is empty. Check for an unset shell variable.");
         return null;
     }
 }

@@ -2,13 +2,13 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Takes the passwords of addresses, as <c>postgres://user:password@host/name</c>, and secret keys of Stripe out of what is printed.</summary>
+/// <summary>Redacts Stripe secret keys and the passwords in URLs, such as <c>postgres://user:password@host/name</c>, from printed text.</summary>
 internal static partial class HiddenPasswords
 {
-    /// <summary>The text without them.</summary>
+    /// <summary>Returns the text with each password and secret key replaced by asterisks.</summary>
     public static string In(string text) => Password().Replace(text, "***");
 
-    // In a database's address up to the last @, since a password that was not escaped may have one, or a slash.
+    // In a database URL, match up to the last @, because an unescaped password may contain @ or a slash.
     [GeneratedRegex(@"(?<=postgres(ql)?://[^/@:\s]*:)\S+(?=@)|(?<=://[^/@:\s]*:)[^/@\s]+(?=@)|(?<=\b[rs]k_)\w+")]
     private static partial Regex Password();
 }

@@ -5,17 +5,17 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>
-/// Refuses what looks like an option where an argument is expected: the parser takes an option that it does not know for an argument, so that
-/// <c>--dryrun</c> would become a sentence of a playbook. Behind <c>--</c> everything is an argument.
+/// Rejects arguments that look like options. The parser treats an unknown option as an argument, so a misspelled <c>--dryrun</c> would otherwise be added to a
+/// playbook as a lesson. Everything after <c>--</c> is accepted as an argument.
 /// </summary>
 internal static partial class MisspelledOptions
 {
-    /// <summary>Adds the rule to all verbs.</summary>
+    /// <summary>Adds the validator to the arguments of a command and all its subcommands.</summary>
     public static void Refuse(Command command)
     {
         foreach (var argument in command.Arguments)
         {
-            // A JSON object is enumerable, which the parser reads as "any number of them".
+            // JsonObject is enumerable, so the parser would otherwise accept any number of values.
             if (argument.ValueType.IsAssignableTo(typeof(System.Text.Json.Nodes.JsonNode)))
             {
                 argument.Arity = ArgumentArity.ExactlyOne;
@@ -28,7 +28,7 @@ internal static partial class MisspelledOptions
                     var isCommand = argument.Arity.MaximumNumberOfValues > 1;
                     result.AddError(
                         KnownNames.Refuse([unknown.Value], [.. OptionsOf(command)], "option")!
-                            + (isCommand ? $" Put -- before {argument.Name}, and what begins with a dash there belongs to it." : "")
+                            + (isCommand ? $" To pass values that start with a dash, put -- before {argument.Name}." : "")
                     );
                 }
             });
@@ -40,15 +40,15 @@ internal static partial class MisspelledOptions
         }
     }
 
-    /// <summary>What to say of a word that the parser had no place for, and that is near to a verb or an option; null: there is none.</summary>
+    /// <summary>Returns an error message that suggests the command or option closest to the first unmatched token, or null if none is close.</summary>
     public static string? Unmatched(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
 
-        // Only plain words are repeated: others may be passwords.
+        // Echo only plain words, because other tokens may be passwords.
         var word = parsed.UnmatchedTokens is [var first, ..] && first.All(c => c is '-' || char.IsAsciiLetterLower(c)) ? first : "";
         var (kind, names) = word.StartsWith('-') ? ("option", OptionsOf(command)) : ("verb", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
-        return word.Length > 0 && KnownNames.Nearest(word, names) is { } meant ? $"There is no {kind} '{word}'; did you mean '{meant}'?" : null;
+        return word.Length > 0 && KnownNames.Nearest(word, names) is { } meant ? $"Unknown {(word.StartsWith('-') ? kind : "command")} '{word}'. Did you mean '{meant}'?" : null;
     }
 
     private static IEnumerable<string> OptionsOf(Command command) =>

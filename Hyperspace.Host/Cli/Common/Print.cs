@@ -6,17 +6,17 @@ using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>JSON for people.</summary>
+/// <summary>Prints JSON values as human-readable text.</summary>
 internal static class Print
 {
     private const int MaxCell = 120;
     private const int ZeroWidthNonJoiner = 0x200C;
     private const int ZeroWidthJoiner = 0x200D;
 
-    /// <summary>A width that no line reaches.</summary>
+    /// <summary>A line width that is large enough to be effectively unlimited.</summary>
     public const int Unlimited = 100_000;
 
-    /// <summary>An object as one line of JSON, or for people.</summary>
+    /// <summary>Prints an object as one line of JSON or as a list of fields.</summary>
     public static void Fields(JsonObject fields, bool json)
     {
         if (json)
@@ -29,7 +29,9 @@ internal static class Print
         }
     }
 
-    /// <summary>An object as a list of fields; nested ones with dotted names. Lines are never broken, so that ids and addresses can be copied.</summary>
+    /// <summary>
+    /// Prints an object as a list of fields, with dotted names for nested fields. Lines are never wrapped, so that IDs and addresses can be copied.
+    /// </summary>
     public static void Fields(JsonNode? node)
     {
         var fields = Flatten("", node!.AsObject()).ToList();
@@ -40,7 +42,7 @@ internal static class Print
         }
     }
 
-    /// <summary>An array of objects as a table of some of their fields.</summary>
+    /// <summary>Prints selected fields of an array of objects as a table.</summary>
     public static void Table(JsonNode? rows, IReadOnlyList<string> columns)
     {
         var array = rows?.AsArray() ?? [];
@@ -64,10 +66,10 @@ internal static class Print
         AnsiConsole.Write(table);
     }
 
-    /// <summary>A text of anybody's that may have many lines: exact when it goes to a file or another program, and harmless on a terminal.</summary>
+    /// <summary>Prints untrusted multiline text. The text is escaped on a terminal, and unchanged if the output is redirected.</summary>
     public static void Lines(string text) => Console.Out.WriteLine(Console.IsOutputRedirected ? text : OnLines(text));
 
-    /// <summary>A text of anybody's, each of its lines as <see cref="OnOneLine"/> writes it, but for tabs.</summary>
+    /// <summary>Escapes each line of untrusted text with <see cref="OnOneLine"/>, preserving line breaks and tabs.</summary>
     internal static string OnLines(string text) =>
         string.Join(
             '\n',
@@ -75,9 +77,8 @@ internal static class Print
         );
 
     /// <summary>
-    /// A text of anybody's on one line of a terminal, which it can neither command nor break: control characters, line breaks among them, and
-    /// characters that nobody sees or that turn the order of others are written as escapes, but for the joiners that scripts need. Pure;
-    /// <c>--json</c> is exact.
+    /// Escapes untrusted text so that it stays on one line and cannot control the terminal. Line breaks, other control characters, invisible characters and
+    /// bidirectional overrides become escape sequences. The zero-width joiners that some scripts need are preserved. <c>--json</c> prints the exact text.
     /// </summary>
     internal static string OnOneLine(string text)
     {

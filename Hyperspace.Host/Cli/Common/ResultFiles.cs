@@ -5,7 +5,9 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Saves what of an answer is no text: under names of our own, whatever the provider calls it, and over no file that is there.</summary>
+/// <summary>
+/// Saves the binary content of a result to files. File names are generated locally, never taken from the provider, and existing files are never overwritten.
+/// </summary>
 internal static class ResultFiles
 {
     private static readonly FrozenDictionary<string, string> Endings = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase)
@@ -30,19 +32,19 @@ internal static class ResultFiles
         ["text/plain"] = ".txt",
     }.ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Where files are saved; made before anything is paid for.</summary>
+    /// <summary>Creates the <c>--out</c> option. Its validator creates the directory, so that an invalid path fails before anything is paid.</summary>
     public static Option<DirectoryInfo?> OutOption()
     {
         var option = new Option<DirectoryInfo?>("--out")
         {
-            Description = "Where pictures, sound and other files of the answer are saved; the current directory unless given.",
+            Description = "The directory in which to save images, audio and other files from the result (default: the current directory).",
             CustomParser = CommonOptions.Folder,
         };
         option.Validators.Add(r =>
         {
             if (r.GetValue(CommonOptions.Json))
             {
-                r.AddError("--json prints files in base64 and saves none; leave out --out or --json.");
+                r.AddError("--out cannot be combined with --json, which prints files as base64 instead of saving them. Remove one of the two options.");
                 return;
             }
 
@@ -53,13 +55,13 @@ internal static class ResultFiles
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                r.AddError($"--out: {folder} is no directory and can't be made one; name another.");
+                r.AddError($"--out: cannot create directory {folder}. Specify another directory.");
             }
         });
         return option;
     }
 
-    /// <summary>Saves the files among MCP content blocks and tells where they are.</summary>
+    /// <summary>Saves the files in a list of MCP content blocks and prints their paths.</summary>
     public static void SaveBlocks(JsonNode? blocks, DirectoryInfo? folder)
     {
         foreach (var block in (blocks as JsonArray ?? []).OfType<JsonObject>())
@@ -72,11 +74,11 @@ internal static class ResultFiles
         }
     }
 
-    /// <summary>Saves a file and tells where it is.</summary>
-    /// <param name="base64">What it holds.</param>
-    /// <param name="mediaType">What it is said to be; parameters don't matter.</param>
-    /// <param name="folder">Where; the current directory unless given.</param>
-    /// <exception cref="CommandException">It can be saved nowhere.</exception>
+    /// <summary>Saves a file and prints its path.</summary>
+    /// <param name="base64">The file's contents in base64.</param>
+    /// <param name="mediaType">The declared media type. Media type parameters are ignored.</param>
+    /// <param name="folder">The target directory, or null for the current directory.</param>
+    /// <exception cref="CommandException">The file cannot be saved in the target directory or the temporary directory.</exception>
     public static void Save(string base64, string? mediaType, DirectoryInfo? folder)
     {
         var type = mediaType?.Split(';')[0].Trim() ?? "";
@@ -84,11 +86,11 @@ internal static class ResultFiles
         {
             var data = Convert.FromBase64String(base64);
             var path = Write(data, Endings.GetValueOrDefault(type, ".bin"), folder?.FullName ?? Environment.CurrentDirectory);
-            Console.Out.WriteLine($"saved {path} ({(type.Length > 0 ? Print.OnOneLine(type) : "of no known type")}, {data.Length} bytes)");
+            Console.Out.WriteLine($"saved {path} ({(type.Length > 0 ? Print.OnOneLine(type) : "unknown type")}, {data.Length} bytes)");
         }
         catch (FormatException)
         {
-            Console.Error.WriteLine("A file of the answer is not in base64 and was not saved; --json shows it as it came.");
+            Console.Error.WriteLine("A file in the result is not valid base64 and was not saved. Use --json to see the raw result.");
         }
     }
 
@@ -100,14 +102,14 @@ internal static class ResultFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // What was paid for must not be lost to a directory that can't be written.
+            // Fall back to the temporary directory, so that a paid result is not lost.
             try
             {
                 return WriteNew(data, ending, Path.GetTempPath());
             }
             catch (Exception again) when (again is IOException or UnauthorizedAccessException)
             {
-                throw new CommandException($"A file of the answer can be saved neither in {folder} nor in {Path.GetTempPath()}: {e.Message}");
+                throw new CommandException($"Cannot save a result file in {folder} or {Path.GetTempPath()}: {e.Message}");
             }
         }
     }
@@ -125,7 +127,7 @@ internal static class ResultFiles
         }
     }
 
-    /// <summary>All of the data, or no file.</summary>
+    /// <summary>Writes all the data to a file, and deletes the file if the write fails.</summary>
     private static void WriteWhole(FileStream file, byte[] data)
     {
         try

@@ -1,6 +1,6 @@
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Tells a person that something still goes on, and for how long, once it has taken two seconds; the line goes when it is done.</summary>
+/// <summary>Shows a progress message with the elapsed time once an operation has taken two seconds. Disposing the indicator erases the line.</summary>
 internal sealed class Waiting : IDisposable
 {
     private const string Erase = "\r\u001b[K";
@@ -21,11 +21,11 @@ internal sealed class Waiting : IDisposable
         _timer = time.CreateTimer(_ => Show(), null, Patience, Step);
     }
 
-    /// <summary>Begins to wait, for a person at a terminal only.</summary>
-    /// <param name="what">What is waited for, as "The peer is starting".</param>
+    /// <summary>Starts a progress indicator on stderr, or returns null if stderr is not a terminal.</summary>
+    /// <param name="what">The message to show, such as "Starting the peer".</param>
     public static Waiting? For(string what) => Console.IsErrorRedirected ? null : For(what, Console.Error, TimeProvider.System);
 
-    /// <summary>As above, where and by which clock is said.</summary>
+    /// <summary>Starts a progress indicator with the specified writer and time provider.</summary>
     internal static Waiting For(string what, TextWriter terminal, TimeProvider time) => new(what, terminal, time);
 
     public void Dispose()

@@ -5,18 +5,18 @@ using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Demo;
 
-/// <summary><c>hyperspace demo</c>: three peers on this machine run the whole loop.</summary>
+/// <summary>The <c>hyperspace demo</c> command, which runs the full protocol loop on three local peers.</summary>
 internal static class DemoCommand
 {
     public static Command Create()
     {
         var documents = new Option<DirectoryInfo>("--docs")
         {
-            Description = "Folder of documents that B offers search over (default: this project's own docs).",
+            Description = "The folder of documents that peer B offers for search.",
             DefaultValueFactory = _ => new DirectoryInfo(Path.Combine(AppContext.BaseDirectory, "docs")),
         };
         var keep = new Option<bool>("--keep") { Description = "Keep the peers' data directories and logs." };
-        var command = new Command("demo", "Run the whole loop on three peers: discover, run, settle, learn, gossip.") { documents, keep };
+        var command = new Command("demo", "Run a demo in which three local peers discover a tool, call it, pay, learn and gossip.") { documents, keep };
         return command.Does(
             async (parsed, cancellationToken) =>
             {
@@ -24,7 +24,7 @@ internal static class DemoCommand
                 var folder = parsed.GetValue(documents)!;
                 if (!folder.Exists)
                 {
-                    throw new CommandException($"There is no folder {folder.FullName}; name one with --docs.");
+                    throw new CommandException($"Folder {folder.FullName} does not exist. Specify a folder with --docs.");
                 }
 
                 var directory = Directory.CreateTempSubdirectory("hyperspace-demo-");

@@ -3,16 +3,16 @@ using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Demo;
 
-/// <summary>One step of the demo, as it happened.</summary>
+/// <summary>A completed step of the demo, with its duration.</summary>
 internal sealed record DemoStep(string Phase, string Text, double Milliseconds);
 
-/// <summary>What one peer paid and received, by its sessions and by its channels.</summary>
+/// <summary>The amounts that one peer paid and received, according to its sessions and its channels.</summary>
 internal sealed record DemoMoney(string Peer, decimal SpentBySessions, decimal PaidOverChannels, decimal Received);
 
-/// <summary>What one peer's gossip did.</summary>
+/// <summary>The numbers of gossip messages that one peer published and received.</summary>
 internal sealed record DemoGossip(string Peer, long Published, long Delivered);
 
-/// <summary>Everything the demo shows at its end.</summary>
+/// <summary>The results that the demo prints when it finishes.</summary>
 internal sealed record DemoReport(
     IReadOnlyList<DemoStep> Steps,
     IReadOnlyList<DemoMoney> Money,
@@ -92,8 +92,8 @@ internal sealed record DemoReport(
         Row(table, "spent by sessions, USDC", Money.Select(m => $"{m.SpentBySessions:0.######}"));
         Row(table, "paid over channels, USDC", Money.Select(m => $"{m.PaidOverChannels:0.######}"));
         Row(table, "received, USDC", Money.Select(m => $"{m.Received:0.######}"));
-        Row(table, "messages gossiped", Gossip.Select(g => $"{g.Published}"));
-        Row(table, "messages heard", Gossip.Select(g => $"{g.Delivered}"));
+        Row(table, "gossip messages published", Gossip.Select(g => $"{g.Published}"));
+        Row(table, "gossip messages received", Gossip.Select(g => $"{g.Delivered}"));
         AnsiConsole.Write(table);
 
         var times = new Table().Border(TableBorder.Rounded).AddColumn("latency").AddColumn(new TableColumn("ms").RightAligned());
@@ -103,13 +103,13 @@ internal sealed record DemoReport(
         }
 
         AnsiConsole.Write(times);
-        AnsiConsole.MarkupLine("[bold]What C knows now[/]");
+        AnsiConsole.MarkupLine("[bold]C's playbook after gossip[/]");
         foreach (var bullet in Bullets)
         {
             AnsiConsole.MarkupLineInterpolated($"  • {bullet}");
         }
 
-        AnsiConsole.MarkupLineInterpolated($"[green]The whole loop ran in {Seconds:0.0} s.[/]");
+        AnsiConsole.MarkupLineInterpolated($"[green]The demo completed in {Seconds:0.0} s.[/]");
     }
 
     private static void Row(Table table, string name, IEnumerable<string> cells) => table.AddRow([name, .. cells]);

@@ -7,9 +7,9 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Demo;
 
 /// <summary>
-/// The loop on three real peers: B offers priced search over these docs; C fails on its own; A explores, pays, and
-/// records; gossip carries that to C; C succeeds on the same and on new questions with the one call it can afford.
-/// Each step checks that it happened and throws <see cref="CommandException"/> when it did not.
+/// Runs the protocol loop on three real peers. B sells search over the project's docs. C fails on its own. A explores, pays and records its runs, and gossip
+/// delivers them to C. C then answers both its earlier questions and new ones with a single call each. Every step verifies its result and throws
+/// <see cref="CommandException"/> on failure.
 /// </summary>
 internal sealed class DemoScenario(string directory, string documents, Action<DemoStep> tell)
 {
@@ -42,46 +42,46 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     public async Task<DemoReport> RunAsync(CancellationToken cancellationToken)
     {
         var whole = Stopwatch.StartNew();
-        await using var b = await StepAsync("start", () => StartAsync("B", null, cancellationToken), p => $"B is up as process {p.ProcessId}: {p.PeerId}");
+        await using var b = await StepAsync("start", () => StartAsync("B", null, cancellationToken), p => $"B started as process {p.ProcessId}: {p.PeerId}");
         var joining = new[] { StartAsync("A", b.Listen, cancellationToken), StartAsync("C", b.Listen, cancellationToken) };
-        await using var a = await StepAsync("start", () => joining[0], p => $"A is up as process {p.ProcessId} and joins through B: {p.PeerId}");
-        await using var c = await StepAsync("start", () => joining[1], p => $"C is up as process {p.ProcessId} and joins through B: {p.PeerId}");
+        await using var a = await StepAsync("start", () => joining[0], p => $"A started as process {p.ProcessId} and joins through B: {p.PeerId}");
+        await using var c = await StepAsync("start", () => joining[1], p => $"C started as process {p.ProcessId} and joins through B: {p.PeerId}");
         _latencies["peer start to ready"] = new[] { a, b, c }.Average(p => p.StartUp.TotalMilliseconds);
 
         await StepAsync("offer", () => OfferAsync(b, cancellationToken), text => text);
         var toolForC = await StepAsync(
             "discover",
             () => DiscoverAsync(c, cancellationToken),
-            t => $"C finds {Name(t)} at B through the {t["tier"]} for {t["price"]} USDC a call"
+            t => $"C finds {Name(t)} on B through the {t["tier"]} for {t["price"]} USDC per call"
         );
         var agentC = new DocsAgent(c);
         var before = await StepAsync(
             "fail alone",
             () => SolveAllAsync(agentC, QuestionsOfC, toolForC, tries: 1, cancellationToken),
-            r => $"C asks {r.Count} questions, one paid call each: {r.Count(x => x.Solved)} answered"
+            r => $"C tries {r.Count} questions with one paid call each: {r.Count(x => x.Solved)} answered"
         );
-        Require(before.All(x => !x.FromExperience), "C had experience before anyone shared some.");
-        Require(DemoReport.RateOf(before) < 1, "C answered everything on its own, so there was nothing to learn.");
+        Require(before.All(x => !x.FromExperience), "Demo failed: C had example runs before any were shared.");
+        Require(DemoReport.RateOf(before) < 1, "Demo failed: C answered every question on its own, so there was nothing to learn.");
 
-        var toolForA = await StepAsync("discover", () => DiscoverAsync(a, cancellationToken), t => $"A finds {Name(t)} at B through the {t["tier"]}");
+        var toolForA = await StepAsync("discover", () => DiscoverAsync(a, cancellationToken), t => $"A finds {Name(t)} on B through the {t["tier"]}");
         var runsOfA = await StepAsync("run, settle", () => SolveAllAsync(new DocsAgent(a), QuestionsOfA, toolForA, tries: 4, cancellationToken), DescribeRuns);
-        Require(QuestionsOfA.All(q => runsOfA.Any(r => r.Question == q && r.Solved)), "A did not answer its questions.");
+        Require(QuestionsOfA.All(q => runsOfA.Any(r => r.Question == q && r.Solved)), "Demo failed: A did not answer all its questions.");
 
         var (context, hops) = await StepAsync(
             "gossip",
             () => WaitForExperienceAsync(c, a, runsOfA, cancellationToken),
-            r => $"C holds {r.Count} of A's runs and {r.Context["bullets"]!.AsArray().Count} playbook bullets"
+            r => $"C has {r.Count} of A's runs and {r.Context["bullets"]!.AsArray().Count} playbook bullets"
         );
-        Require(hops > 0, "No run of A reached C.");
+        Require(hops > 0, "Demo failed: C received none of A's runs.");
         var after = await StepAsync(
             "learned",
             () => SolveAllAsync(agentC, [.. QuestionsOfC, .. NewQuestionsOfC], toolForC, tries: 1, cancellationToken),
-            r => $"C asks them again and {NewQuestionsOfC.Length} new ones: {r.Count(x => x.Solved)} of {r.Count} answered, one call each"
+            r => $"C retries its questions and tries {NewQuestionsOfC.Length} new ones: {r.Count(x => x.Solved)} of {r.Count} answered with one call each"
         );
-        Require(after.All(x => x.FromExperience), "C did not use what it had learnt.");
+        Require(after.All(x => x.FromExperience), "Demo failed: C did not use the runs that it received.");
         Require(
             after.All(x => x.Solved),
-            "C did not answer everything after gossip: " + string.Join("; ", after.Where(x => !x.Solved).Select(x => x.Question.Text))
+            "Demo failed: C could not answer these questions after gossip: " + string.Join("; ", after.Where(x => !x.Solved).Select(x => x.Question.Text))
         );
 
         var all = new[] { a, b, c };
@@ -96,7 +96,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             DescribeBooks
         );
         var gossip = await Task.WhenAll(all.Select(p => GossipOfAsync(p, cancellationToken)));
-        Require(gossip.First(g => g.Peer == "C").Delivered > 0, "C heard no gossip.");
+        Require(gossip.First(g => g.Peer == "C").Delivered > 0, "Demo failed: C received no gossip messages.");
 
         _latencies["tool.invoke, remote and paid (median)"] = Median(runsOfA.Concat(before).Concat(after).Select(r => r.InvokeMs));
         return new DemoReport(
@@ -143,7 +143,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             cancellationToken
         );
         var count = Directory.EnumerateFiles(documents, "*.md", SearchOption.AllDirectories).Count();
-        return $"B offers docs-search over {count} documents for {Price.ToString(CultureInfo.InvariantCulture)} USDC a call";
+        return $"B offers docs-search over {count} documents for {Price.ToString(CultureInfo.InvariantCulture)} USDC per call";
     }
 
     private async Task<JsonNode> DiscoverAsync(ChildPeer peer, CancellationToken cancellationToken)
@@ -177,7 +177,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         var clock = Stopwatch.StartNew();
         var expected = runs.Select(r => r.TrajectoryId).ToHashSet();
         var held = await UntilAsync(
-            "hear of A's runs",
+            "receive A's runs",
             async () =>
             {
                 var known = await c.Api.CallAsync(
@@ -237,9 +237,9 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             books.Add(new DemoMoney(peer.Name, spent.GetValueOrDefault(peer.Name), Sum("payer", "accepted"), Sum("payee", "spent")));
         }
 
-        Require(books.All(m => m.SpentBySessions == m.PaidOverChannels), "A payer's sessions and channels disagree.");
-        Require(books.Sum(m => m.PaidOverChannels) == books.Sum(m => m.Received), "Payers and payee disagree.");
-        Require(books.Sum(m => m.Received) > 0, "No money moved.");
+        Require(books.All(m => m.SpentBySessions == m.PaidOverChannels), "Demo failed: a payer's session total does not match its channel total.");
+        Require(books.Sum(m => m.PaidOverChannels) == books.Sum(m => m.Received), "Demo failed: the total paid does not match the total received.");
+        Require(books.Sum(m => m.Received) > 0, "Demo failed: no payments were made.");
         return books;
     }
 
@@ -263,7 +263,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             await Task.Delay(PollEvery, cancellationToken);
         }
 
-        throw new CommandException($"The demo waited {Timeout.TotalSeconds:0} s for a peer to {what}.");
+        throw new CommandException($"Demo failed: timed out after {Timeout.TotalSeconds:0} s waiting for a peer to {what}.");
     }
 
     private static void Require(bool condition, string otherwise)
@@ -279,14 +279,14 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     private static string DescribeRuns(IReadOnlyList<Attempt> runs) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"A tries {runs.Count} calls for {runs.Select(r => r.Question).Distinct().Count()} questions, pays {runs.Sum(r => r.Spent)} USDC, "
-                + $"records each; {runs.Count(r => r.Solved)} solved with {runs.First(r => r.Solved).Parameters}"
+            $"A makes {runs.Count} calls for {runs.Select(r => r.Question).Distinct().Count()} questions, pays {runs.Sum(r => r.Spent)} USDC and "
+                + $"records each run; {runs.Count(r => r.Solved)} solved with {runs.First(r => r.Solved).Parameters}"
         );
 
     private static string DescribeBooks(IReadOnlyList<DemoMoney> books) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"books agree: A paid {books[0].PaidOverChannels}, C paid {books[2].PaidOverChannels}, B received {books[1].Received} USDC"
+            $"balances match: A paid {books[0].PaidOverChannels}, C paid {books[2].PaidOverChannels}, B received {books[1].Received} USDC"
         );
 
     private static double Median(IEnumerable<double> values)

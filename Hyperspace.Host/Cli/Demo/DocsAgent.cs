@@ -2,18 +2,18 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Host.Cli.Demo;
 
-/// <summary>A question whose answer can be checked.</summary>
-/// <param name="Text">The question.</param>
-/// <param name="Answer">What a right answer contains.</param>
+/// <summary>A demo question with a known answer.</summary>
+/// <param name="Text">The text of the question.</param>
+/// <param name="Answer">A string that a correct answer contains.</param>
 internal sealed record Question(string Text, string Answer);
 
-/// <summary>One try at a question: one session, one tool call, one recorded trajectory.</summary>
+/// <summary>One attempt to answer a question, consisting of one session, one tool call and one recorded trajectory.</summary>
 internal sealed record Attempt(Question Question, bool Solved, string Parameters, bool FromExperience, decimal Spent, double InvokeMs, string TrajectoryId);
 
 /// <summary>
-/// An agent with a small fixed policy and no model, so that what it gains comes from the network alone. It asks its
-/// peer what is known about the task; with a successful exemplar it does as that did, else it calls the best tool that
-/// it discovers with default parameters, and, if it may try again, with the other values that the tool's schema allows.
+/// A demo agent with a fixed policy and no model, so that any improvement comes from the network alone. The agent requests the task's context from its peer and
+/// imitates a successful exemplar if there is one. Otherwise it calls the best discovered tool with default parameters, and retries with the other values that
+/// the tool's schema allows.
 /// </summary>
 internal sealed class DocsAgent(ChildPeer peer)
 {
@@ -21,7 +21,7 @@ internal sealed class DocsAgent(ChildPeer peer)
     private const double GoodReward = 0.7;
     private const string BudgetPerTry = "0.01";
 
-    /// <summary>Tries until the question is solved or <paramref name="tries"/> are used up.</summary>
+    /// <summary>Attempts a question until it is solved, at most <paramref name="tries"/> times.</summary>
     public async Task<IReadOnlyList<Attempt>> SolveAsync(Question question, JsonNode tool, int tries, CancellationToken cancellationToken)
     {
         var context = await peer.Api.CallAsync("learning.context", new JsonObject { ["taskType"] = TaskType, ["input"] = question.Text }, cancellationToken);
@@ -94,7 +94,9 @@ internal sealed class DocsAgent(ChildPeer peer)
         );
     }
 
-    /// <summary>The parameters of the best exemplar that used this tool, with its question replaced by this one.</summary>
+    /// <summary>
+    /// Returns the parameters of the best exemplar that used the tool, with the current question substituted, or null if there is no such exemplar.
+    /// </summary>
     private static JsonObject? FromExemplar(JsonArray exemplars, Question question, JsonNode tool)
     {
         foreach (var exemplar in exemplars.Where(e => e!["reward"]!.GetValue<double>() >= GoodReward))
@@ -113,7 +115,10 @@ internal sealed class DocsAgent(ChildPeer peer)
         return null;
     }
 
-    /// <summary>The question for every required text, then each other value of each optional enumeration.</summary>
+    /// <summary>
+    /// Generates parameter sets from the tool's schema. The first set passes the question as every required parameter. Each further set adds one non-default
+    /// value of an optional enum.
+    /// </summary>
     private static IEnumerable<JsonObject> FromSchema(Question question, JsonNode tool)
     {
         var schema = tool["inputSchema"]!;

@@ -5,31 +5,31 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
-/// <summary>An MCP client whose configuration is a JSON file.</summary>
-/// <param name="Name">As the verb takes it.</param>
-/// <param name="Title">As people know it.</param>
-/// <param name="File">Its configuration.</param>
-/// <param name="Member">The member that has the servers.</param>
+/// <summary>An MCP client that stores its configuration in a JSON file.</summary>
+/// <param name="Name">The client name that <c>hyperspace mcp install</c> accepts.</param>
+/// <param name="Title">The client's display name.</param>
+/// <param name="File">The path of the client's configuration file.</param>
+/// <param name="Member">The name of the JSON property that lists the MCP servers.</param>
 internal sealed record McpClientConfiguration(string Name, string Title, string File, string Member)
 {
-    /// <summary>Those that are known, with where they keep their configuration.</summary>
+    /// <summary>The supported clients and the locations of their configuration files.</summary>
     public static IReadOnlyList<McpClientConfiguration> All { get; } = Known(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), Applications());
 
-    /// <summary>The whole configuration with this server in it; all else stays as it is.</summary>
-    /// <param name="text">The file's content; null when there is none.</param>
-    /// <param name="command">What the client starts.</param>
-    /// <param name="arguments">Its arguments.</param>
-    /// <exception cref="CommandException">The file is no JSON object, or has comments, which would be lost.</exception>
+    /// <summary>Returns the configuration file's contents with this server added. All other settings are preserved.</summary>
+    /// <param name="text">The file's current contents, or null if the file does not exist.</param>
+    /// <param name="command">The command that the client runs to start the server.</param>
+    /// <param name="arguments">The command's arguments.</param>
+    /// <exception cref="CommandException">The file is not a JSON object, or it contains comments that would be lost.</exception>
     public string With(string? text, string command, IReadOnlyList<string> arguments)
     {
         JsonObject configuration;
         try
         {
-            configuration = string.IsNullOrWhiteSpace(text) ? [] : StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("it is no object");
+            configuration = string.IsNullOrWhiteSpace(text) ? [] : StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("expected a JSON object");
         }
         catch (JsonException e)
         {
-            throw new CommandException($"{File} cannot be changed without loss ({e.Message}). Add the server to it by hand, as shown.");
+            throw new CommandException($"Cannot update {File} without losing content ({e.Message}). Add the entry shown above manually.");
         }
 
         if (configuration[Member] is not JsonObject servers)
@@ -41,7 +41,7 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
         return configuration.ToJsonString(new JsonSerializerOptions(JsonText.Plain) { WriteIndented = true }) + "\n";
     }
 
-    /// <summary>What the configuration has of this server.</summary>
+    /// <summary>Creates this server's entry for a client configuration.</summary>
     public static JsonObject Entry(string command, IReadOnlyList<string> arguments) =>
         new() { ["command"] = command, ["args"] = new JsonArray([.. arguments.Select(a => (JsonNode?)a)]) };
 

@@ -7,21 +7,21 @@ using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
-/// <summary><c>hyperspace mcp</c>: what an MCP client starts.</summary>
+/// <summary>The <c>hyperspace mcp</c> command, which MCP clients run as a stdio server.</summary>
 internal static class McpCommand
 {
     public const string Name = "mcp";
 
     public static Command Create()
     {
-        var budget = new Option<string?>("--budget") { Description = $"What the agent may spend in all, in USDC; {AgentRuns.DefaultBudget} unless given." };
+        var budget = new Option<string?>("--budget") { Description = $"The agent's total budget, in USDC (default: {AgentRuns.DefaultBudget})." };
         var run = new Option<string?>("--run")
         {
             Description =
-                "A name under which several processes share a budget and what was called; each has its own unless given (environment: HYPERSPACE_RUN).",
+                "A run ID that lets several processes share one budget and call history (default: a new ID per process). [env: HYPERSPACE_RUN]",
         };
         var pin = PinOption();
-        return new Command(Name, "Serve MCP over standard input and output, for an agent that starts this command.")
+        return new Command(Name, "Run an MCP server over standard input and output. MCP clients start this command.")
         {
             budget,
             run,
@@ -33,7 +33,7 @@ internal static class McpCommand
                 var most =
                     parsed.GetValue(budget) is not { } text ? (decimal?)null
                     : decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var amount) ? amount
-                    : throw CommandException.Usage($"--budget: '{text}' is no amount in USDC, as 2.5.");
+                    : throw CommandException.Usage($"--budget: invalid amount '{text}'. Specify an amount in USDC, such as 2.5.");
                 var id = parsed.GetValue(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRuns.NewId();
                 using var peer = new McpForwarder(parsed.GetValue(CommonOptions.Data)!.FullName, id, most, parsed.GetValue(pin)!);
                 var warming = peer.WarmUpAsync(cancellationToken);
@@ -45,11 +45,11 @@ internal static class McpCommand
         );
     }
 
-    /// <summary>Tools that a client sees by themselves.</summary>
+    /// <summary>Creates the <c>--pin</c> option, which exposes network tools as separate MCP tools.</summary>
     public static Option<string[]> PinOption() =>
         new("--pin")
         {
-            Description = "A tool of the network, as 'hyperspace discover' gives its id, that is a tool of its own beside call_tool; may be repeated.",
+            Description = "Expose a network tool as a separate MCP tool, in addition to call_tool. Use the ID shown by 'hyperspace discover'. Can be repeated.",
             DefaultValueFactory = _ => [],
         };
 }

@@ -13,17 +13,17 @@ using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
-/// <summary>The peer can't be asked, and the message says what to do.</summary>
+/// <summary>The exception that is thrown when the peer cannot be reached. The message includes a remedy.</summary>
 internal sealed class PeerUnreachableException(string message) : Exception(message);
 
 /// <summary>
-/// Sends MCP messages to the peer of a data directory, which is started when there is none. A message that did not arrive is sent again, to the
-/// peer that runs by then; so is a call that broke off, when it carries an idempotency key.
+/// Forwards MCP messages to the peer of a data directory, starting the peer if necessary. An undelivered message is retried against the peer that is running at
+/// that time. An interrupted call is retried only if it is idempotent.
 /// </summary>
-/// <param name="dataDirectory">The peer's.</param>
-/// <param name="runId">The run that all calls belong to.</param>
-/// <param name="budget">What the run may spend, in USDC; null: what the peer gives.</param>
-/// <param name="pins">Network tools that are tools of their own.</param>
+/// <param name="dataDirectory">The peer's data directory.</param>
+/// <param name="runId">The ID of the run that all calls belong to.</param>
+/// <param name="budget">The run's budget in USDC, or null to use the peer's default.</param>
+/// <param name="pins">The network tools to expose as separate MCP tools.</param>
 internal sealed class McpForwarder(string dataDirectory, string runId, decimal? budget, IReadOnlyCollection<string> pins) : IDisposable
 {
     private const int Attempts = 3;
@@ -35,7 +35,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
     private readonly SemaphoreSlim _finding = new(1);
     private PeerLocation? _peer;
 
-    /// <summary>Finds the peer, or starts it, before it is needed.</summary>
+    /// <summary>Finds or starts the peer before the first message needs it.</summary>
     public async Task WarmUpAsync(CancellationToken cancellationToken)
     {
         try
@@ -44,12 +44,12 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         }
         catch (Exception e) when (e is PeerUnreachableException or OperationCanceledException)
         {
-            // The first message that needs the peer tries again, and says why.
+            // The first message that needs the peer retries and reports the error.
         }
     }
 
-    /// <summary>Sends a message, and gives what comes back: notifications, and last the answer.</summary>
-    /// <exception cref="PeerUnreachableException">No peer could be asked, or it broke off and the message may not be sent twice.</exception>
+    /// <summary>Sends a message and returns the peer's notifications, followed by the response.</summary>
+    /// <exception cref="PeerUnreachableException">No peer is reachable, or the connection was lost and the message is not safe to retry.</exception>
     public async IAsyncEnumerable<string> SendAsync(
         JsonObject message,
         string method,
@@ -87,11 +87,11 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
                 yield break;
             }
 
-            // Another peer answers there by now, or none: then one is started.
+            // The peer may have been replaced or stopped. The next attempt looks it up again and starts one if necessary.
             var hasArrived = broken is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
             if (attempt == Attempts || (hasArrived && !IsRepeatable(message, method)))
             {
-                throw new PeerUnreachableException($"The peer at {peer.Url} broke off ({broken.Message}). Ask for status before you repeat the call.");
+                throw new PeerUnreachableException($"The connection to the peer at {peer.Url} was lost ({broken.Message}). Call the status tool before you retry the call.");
             }
 
             failed = peer;
@@ -101,9 +101,9 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Asks a peer once.</summary>
-    /// <exception cref="HttpRequestException">It can't be asked; with a connection error, the message has not arrived.</exception>
-    /// <exception cref="IOException">It broke off.</exception>
+    /// <summary>Sends a message to a peer without retrying.</summary>
+    /// <exception cref="HttpRequestException">The request failed. A connection error means that the message was not delivered.</exception>
+    /// <exception cref="IOException">The response was interrupted.</exception>
     private async IAsyncEnumerable<string> AskAsync(
         PeerLocation peer,
         JsonObject message,
@@ -127,7 +127,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
         if (response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.ServiceUnavailable)
         {
-            throw new HttpRequestException(HttpRequestError.ConnectionError, $"It answered {(int)response.StatusCode}.");
+            throw new HttpRequestException(HttpRequestError.ConnectionError, $"The peer returned HTTP {(int)response.StatusCode}.");
         }
 
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
@@ -185,15 +185,15 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         }
     }
 
-    // As SEP-2243 has it for what a header can't carry.
+    // SEP-2243 specifies this encoding for values that are not valid in an HTTP header.
     private static string Encoded(string value) =>
         value.All(c => c is > ' ' and < '\x7f') ? value : $"=?base64?{Convert.ToBase64String(Encoding.UTF8.GetBytes(value))}?=";
 
-    /// <summary>Whether a message may reach the peer twice: all but what records or pays without a key.</summary>
+    /// <summary>Returns whether a message is safe to deliver twice. Only calls that record or pay without an idempotency key are unsafe.</summary>
     private static bool IsRepeatable(JsonObject message, string method) =>
         method != "tools/call" || message["params"]?["name"]?.ToString() is "call_tool" or "pay" or "find_tools" or "recall" or "status";
 
-    /// <summary>The peer that runs on the data directory; one is started when none does.</summary>
+    /// <summary>Returns the location of the peer that is running on the data directory, starting a peer if necessary.</summary>
     private async Task<PeerLocation> FindAsync(PeerLocation? failed, CancellationToken cancellationToken)
     {
         await _finding.WaitAsync(cancellationToken);
@@ -236,7 +236,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         }
     }
 
-    /// <summary>The address and token that the data directory tells, when a peer answers there and has started.</summary>
+    /// <summary>Reads the peer's address and token from the data directory, or returns null if no ready peer responds at that address.</summary>
     private async Task<PeerLocation?> LookAsync(CancellationToken cancellationToken)
     {
         try

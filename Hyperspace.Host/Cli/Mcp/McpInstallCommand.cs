@@ -8,7 +8,7 @@ using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
-/// <summary><c>hyperspace mcp install CLIENT</c>: puts this server into an MCP client's configuration, after showing what is written.</summary>
+/// <summary>The <c>hyperspace mcp install CLIENT</c> command, which previews this server's entry and adds it to an MCP client's configuration.</summary>
 internal static class McpInstallCommand
 {
     public static Command Create()
@@ -16,12 +16,12 @@ internal static class McpInstallCommand
         var names = string.Join(", ", McpClientConfiguration.All.Select(c => c.Name));
         var client = new Argument<string?>("CLIENT")
         {
-            Description = $"{names}; without one, what to put into any client is shown.",
+            Description = $"The client to configure: {names} (default: print an entry for any client).",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Write without asking." };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Write the configuration without asking for confirmation." };
         var pin = McpCommand.PinOption();
-        return new Command("install", "Add this server to an MCP client's configuration, which is shown first.") { client, pin, yes }.Does(
+        return new Command("install", "Add this server to an MCP client's configuration. Shows the change first.") { client, pin, yes }.Does(
             async (parsed, cancellationToken) =>
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -33,7 +33,7 @@ internal static class McpInstallCommand
 
                 if (parsed.GetValue(client) is not { } name)
                 {
-                    Console.Out.WriteLine("Put this among the servers of your MCP client (\"mcpServers\", in VS Code \"servers\"):");
+                    Console.Out.WriteLine("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
                     Console.Out.WriteLine($"\"hyperspace\": {McpClientConfiguration.Entry(command, arguments).ToJsonString(JsonText.Plain)}");
                     return 0;
                 }
@@ -56,11 +56,12 @@ internal static class McpInstallCommand
 
                 if (after == before)
                 {
-                    Console.Out.WriteLine($"{configuration.Title} has it already, in {configuration.File}.");
+                    Console.Out.WriteLine($"{configuration.Title} is already configured in {configuration.File}.");
                     return 0;
                 }
 
-                Console.Out.WriteLine($"{(before is null ? "New file" : "Changed file")} {configuration.File}, under \"{configuration.Member}\":");
+                Console.Out.WriteLine($"This entry will be written to the {(before is null ? "new" : "existing")} file {configuration.File}, under "
+                    + $"\"{configuration.Member}\":");
                 Console.Out.WriteLine(entry);
                 if (!parsed.GetValue(yes) && !Agrees())
                 {
@@ -69,15 +70,15 @@ internal static class McpInstallCommand
                 }
 
                 await WriteAsync(configuration.File, after, cancellationToken);
-                Console.Out.WriteLine($"Done. Start {configuration.Title} again, and ask it to find a tool with hyperspace.");
+                Console.Out.WriteLine($"Installed. Restart {configuration.Title}, then ask it to find a tool with hyperspace.");
                 return 0;
             }
         );
     }
 
     /// <summary>
-    /// What the client is to start: the short name where the shell finds this very program by it. Otherwise the link that install.sh made, which outlasts
-    /// the program's own folder, or the program itself.
+    /// Returns the command that the client should run. Prefers the short name if the PATH resolves it to this program. Next is the link created by install.sh,
+    /// which outlives the program's own folder, and last the program's full path.
     /// </summary>
     private static (string Command, IReadOnlyList<string> Arguments) ServerFor(string dataDirectory)
     {
@@ -98,14 +99,14 @@ internal static class McpInstallCommand
         bool Leads(string? path) => File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) == file;
     }
 
-    /// <summary>The pin with the fingerprint of what the tool says now, which is shown: whoever reads it approves just that.</summary>
+    /// <summary>Prints a tool's current description for the user to review, and returns a pin with the fingerprint of exactly that definition.</summary>
     private static async Task<string> ApproveAsync(string dataDirectory, string id, CancellationToken cancellationToken)
     {
         using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = dataDirectory });
         try
         {
             var found = (await api.CallAsync(new ToolDiscover(id[(id.LastIndexOf('/') + 1)..], Limit: 100), cancellationToken)).List!;
-            var tool = found.FirstOrDefault(t => t.Id == id) ?? throw new CommandException($"No tool '{id}' is found now; 'hyperspace discover' lists ids.");
+            var tool = found.FirstOrDefault(t => t.Id == id) ?? throw new CommandException($"Tool '{id}' not found. Run 'hyperspace discover' to list tool IDs.");
             Console.Out.WriteLine($"{tool.Id} ({PinnedTool.PriceOf(tool)}): {Print.OnOneLine(tool.Description)}");
             return $"{id}#{PinnedTool.FingerprintOf(tool)}";
         }
@@ -119,17 +120,17 @@ internal static class McpInstallCommand
     {
         if (Console.IsInputRedirected)
         {
-            throw new CommandException("Nobody can be asked here; add --yes to write it.");
+            throw new CommandException("Cannot ask for confirmation because standard input is not a terminal. Pass --yes to write the configuration.");
         }
 
-        Console.Out.Write("Write it? [y/N] ");
+        Console.Out.Write("Write this change? [y/N] ");
         return Console.In.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 
-    /// <summary>Whole or not at all: the file is the client's, and has more than this server.</summary>
+    /// <summary>Writes a file atomically, because the file belongs to the client and contains other settings.</summary>
     private static async Task WriteAsync(string path, string text, CancellationToken cancellationToken)
     {
-        // Where it is a link, as in a folder of dot files, its target is written.
+        // If the file is a symbolic link, as in a dotfiles repository, write to its target.
         var target = (File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null) ?? path;
         Directory.CreateDirectory(Path.GetDirectoryName(target)!);
         var temporary = target + ".new";

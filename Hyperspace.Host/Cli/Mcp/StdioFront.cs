@@ -9,12 +9,12 @@ using Hyperspace.Host.Endpoints.Mcp;
 namespace Hyperspace.Host.Cli.Mcp;
 
 /// <summary>
-/// <c>hyperspace mcp</c>: MCP over standard input and output, a JSON-RPC message a line, in front of a running peer's <c>/mcp</c>. It greets by
-/// itself; everything else is the peer's to answer. Nothing but messages is ever written to the output.
+/// The stdio transport of <c>hyperspace mcp</c>, which proxies one JSON-RPC message per line to a running peer's <c>/mcp</c> endpoint. The proxy responds to
+/// the handshake itself and forwards all other requests. It never writes anything but JSON-RPC messages to the output.
 /// </summary>
-/// <param name="input">Messages of the client.</param>
-/// <param name="output">Messages for the client.</param>
-/// <param name="peer">Answers them.</param>
+/// <param name="input">The reader for messages from the client.</param>
+/// <param name="output">The stream for messages to the client.</param>
+/// <param name="peer">The forwarder that sends requests to the peer.</param>
 internal sealed class StdioFront(TextReader input, Stream output, McpForwarder peer)
 {
     private const int MaxUnderway = 256;
@@ -25,7 +25,7 @@ internal sealed class StdioFront(TextReader input, Stream output, McpForwarder p
     private readonly ConcurrentDictionary<string, CancellationTokenSource> _underway = new(StringComparer.Ordinal);
     private string? _revision;
 
-    /// <summary>Serves until the input ends and everything was answered.</summary>
+    /// <summary>Serves requests until the input ends and all in-flight requests have completed.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var calls = new ConcurrentDictionary<Task, bool>();
@@ -59,11 +59,11 @@ internal sealed class StdioFront(TextReader input, Stream output, McpForwarder p
         JsonObject message;
         try
         {
-            message = StrictJson.ParseNode(line) as JsonObject ?? throw new JsonException("A message is an object.");
+            message = StrictJson.ParseNode(line) as JsonObject ?? throw new JsonException("Expected a JSON object.");
         }
         catch (JsonException e)
         {
-            await AnswerAsync(null, "error", new JsonObject { ["code"] = ParseError, ["message"] = $"A line is one JSON-RPC message: {e.Message}" });
+            await AnswerAsync(null, "error", new JsonObject { ["code"] = ParseError, ["message"] = $"Parse error: each line must be one JSON-RPC message. {e.Message}" });
             return;
         }
 
@@ -104,7 +104,7 @@ internal sealed class StdioFront(TextReader input, Stream output, McpForwarder p
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
-            // Whoever cancels a request wants no answer to it.
+            // A canceled request gets no response.
         }
         catch (PeerUnreachableException e) when (id is not null)
         {

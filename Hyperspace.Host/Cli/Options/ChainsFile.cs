@@ -9,7 +9,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Options;
 
 /// <summary>
-/// <c>chains.json</c>: the chains that a peer settles on, the preferred one first.
+/// Reads <c>chains.json</c>, which lists the chains that a peer settles on, with the preferred chain first.
 /// <code>
 /// {"chains": [
 ///   {"chain": "base", "rpcUrl": "env:BASE_RPC_URL", "escrow": "0x…"},
@@ -17,11 +17,11 @@ namespace Hyperspace.Host.Cli.Options;
 ///    "escrow": "0x…", "legacyEscrow": "0x…", "token": {"address": "0x…", "name": "Test USD", "version": "2", "currency": "USDC"}}
 /// ]}
 /// </code>
-/// A member that is not known is an error, and no error repeats an RPC URL, which may hold a key.
+/// Unknown members are errors. Error messages never include an RPC URL, because the URL may contain an API key.
 /// </summary>
 internal static class ChainsFile
 {
-    /// <summary>Its name in the data directory.</summary>
+    /// <summary>The name of the file in the data directory.</summary>
     public const string Name = "chains.json";
 
     private const string EnvironmentPrefix = "env:";
@@ -30,8 +30,10 @@ internal static class ChainsFile
     private const ulong WeiPerGwei = 1_000_000_000;
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
-    /// <summary>Reads a file; none when <paramref name="file"/> is null and the data directory has no <see cref="Name"/>.</summary>
-    /// <exception cref="CommandException">It cannot be read, or says something that is wrong.</exception>
+    /// <summary>
+    /// Reads the chains from a file. Returns an empty list if <paramref name="file"/> is null and the data directory has no <see cref="Name"/>.
+    /// </summary>
+    /// <exception cref="CommandException">The file cannot be read or is invalid.</exception>
     public static IReadOnlyList<ChainOptions> Read(string? file, string dataDirectory)
     {
         var path = file ?? Path.Combine(dataDirectory, Name);
@@ -46,11 +48,11 @@ internal static class ChainsFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw CommandException.Usage($"{path} cannot be read: {e.Message}");
+            throw CommandException.Usage($"Cannot read {path}: {e.Message}");
         }
     }
 
-    /// <summary>Reads a file's text; <paramref name="source"/> names it in errors.</summary>
+    /// <summary>Parses the contents of a chains file. <paramref name="source"/> identifies the file in error messages.</summary>
     internal static IReadOnlyList<ChainOptions> Parse(string text, string source)
     {
         JsonNode? root;
@@ -60,26 +62,26 @@ internal static class ChainsFile
         }
         catch (JsonException e)
         {
-            throw CommandException.Usage($"{source} is not JSON (line {e.LineNumber + 1}).");
+            throw CommandException.Usage($"{source} is not valid JSON (line {e.LineNumber + 1}).");
         }
 
         var file = new Part(root, source).Knows("chains");
         var chains = file.Items("chains").Select(Chain).ToList();
         var twice = chains.GroupBy(chain => chain.ChainId).FirstOrDefault(group => group.Count() > 1);
-        return twice is null ? chains : throw CommandException.Usage($"{source}: chain {twice.Key} is there twice.");
+        return twice is null ? chains : throw CommandException.Usage($"{source}: chain {twice.Key} is listed more than once.");
     }
 
     private static ChainOptions Chain(Part part)
     {
         part.Knows("chain", "chainId", "rpcUrl", "token", "escrow", "legacyEscrow", "confirmations", "maxFeeGwei");
-        var name = part.Text("chain") ?? throw part.Wrong("chain", "is missing; give base, arbitrum, a1, or a name of your own with chainId and token");
+        var name = part.Text("chain") ?? throw part.Wrong("chain", "is missing. Specify base, arbitrum, a1, or a custom name together with chainId and token");
         var known = KnownChains.Find(name);
         var id = part.Number("chainId", 1, long.MaxValue)
             ?? known?.ChainId
-            ?? throw part.Wrong("chainId", $"is missing: '{name}' is not one of {string.Join(", ", KnownChains.All.Select(k => k.Name))}");
+            ?? throw part.Wrong("chainId", $"is missing, and '{name}' is not a built-in chain ({string.Join(", ", KnownChains.All.Select(k => k.Name))}). Specify the chain's ID");
         if (known is not null && id != known.ChainId)
         {
-            throw part.Wrong("chainId", $"is {id}, but {known.Name} is chain {known.ChainId}; leave it out, or give the chain another name");
+            throw part.Wrong("chainId", $"is {id}, but the ID of {known.Name} is {known.ChainId}. Remove chainId, or give the chain another name");
         }
 
         var options = new ChainOptions
@@ -89,7 +91,7 @@ internal static class ChainsFile
             RpcUrl = RpcUrl(part),
             Token = part.Has("token")
                 ? Token(part.Inner("token"))
-                : known?.Token ?? throw part.Wrong("token", "is missing: give the address, name, version and currency of the token that payments are made in"),
+                : known?.Token ?? throw part.Wrong("token", "is missing. Specify the address, name, version and currency of the payment token"),
             Escrow = Address(part, "escrow"),
             LegacyEscrow = Address(part, "legacyEscrow"),
         };
@@ -103,18 +105,18 @@ internal static class ChainsFile
     private static Uri RpcUrl(Part part)
     {
         var text = part.Text("rpcUrl")
-            ?? throw part.Wrong("rpcUrl", "is missing; give the URL of the chain's JSON-RPC, or env:NAME for the environment variable that has it");
+            ?? throw part.Wrong("rpcUrl", "is missing. Specify the chain's JSON-RPC URL, or env:NAME to read the URL from an environment variable");
         if (text.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
         {
             var variable = text[EnvironmentPrefix.Length..];
             text = Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set
                 ? set
-                : throw part.Wrong("rpcUrl", $"names the environment variable {variable}, which is not set");
+                : throw part.Wrong("rpcUrl", $"refers to the environment variable {variable}, which is not set");
         }
 
         return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
             ? url
-            : throw part.Wrong("rpcUrl", "is no http or https URL");
+            : throw part.Wrong("rpcUrl", "must be an http or https URL");
     }
 
     private static ChainToken Token(Part part)
@@ -123,21 +125,21 @@ internal static class ChainsFile
         var currency = part.Text("currency") ?? "USDC";
         return new ChainToken(
             Address(part, "address") ?? throw part.Wrong("address", "is missing"),
-            part.Text("name") ?? throw part.Wrong("name", "is missing; it is the name in the token's EIP-712 domain"),
-            part.Text("version") ?? throw part.Wrong("version", "is missing; it is the version in the token's EIP-712 domain"),
-            Currency.TryParse(currency, out _) ? currency : throw part.Wrong("currency", $"'{currency}' is no currency code")
+            part.Text("name") ?? throw part.Wrong("name", "is missing. Specify the name from the token's EIP-712 domain"),
+            part.Text("version") ?? throw part.Wrong("version", "is missing. Specify the version from the token's EIP-712 domain"),
+            Currency.TryParse(currency, out _) ? currency : throw part.Wrong("currency", $"'{currency}' is not a valid currency code")
         );
     }
 
     private static ReadOnlyMemory<byte>? Address(Part part, string member) =>
         part.Text(member) is not { } text ? (ReadOnlyMemory<byte>?)null
         : EvmAddress.TryParse(text) is { } address ? (ReadOnlyMemory<byte>?)address
-        : throw part.Wrong(member, $"'{text}' is no address: 0x and 40 hex digits, in lower case or with a right checksum (EIP-55)");
+        : throw part.Wrong(member, $"'{text}' is not a valid address: expected 0x and 40 hex digits, in lowercase or with a valid EIP-55 checksum");
 
-    /// <summary>An object of the file, and where it lies.</summary>
+    /// <summary>A JSON object in the chains file, with its path for error messages.</summary>
     private sealed class Part(JsonNode? node, string path)
     {
-        private readonly JsonObject _object = node as JsonObject ?? throw CommandException.Usage($"{path}: is no object.");
+        private readonly JsonObject _object = node as JsonObject ?? throw CommandException.Usage($"{path}: expected a JSON object.");
 
         public Part Knows(params string[] members) =>
             KnownNames.Refuse(_object.Select(m => m.Key), members, "member") is { } unknown ? throw CommandException.Usage($"{path}: {unknown}") : this;
@@ -149,7 +151,7 @@ internal static class ChainsFile
             {
                 null => null,
                 JsonValue value when value.TryGetValue<string>(out var text) && text.Length > 0 => text,
-                _ => throw Wrong(member, "is no text"),
+                _ => throw Wrong(member, "must be a non-empty string"),
             };
 
         public ulong? Number(string member, ulong min, ulong max) =>
@@ -157,13 +159,13 @@ internal static class ChainsFile
             {
                 null => null,
                 JsonValue value when value.TryGetValue<ulong>(out var number) && number >= min && number <= max => number,
-                _ => throw Wrong(member, $"is no whole number from {min} to {max}"),
+                _ => throw Wrong(member, $"must be an integer from {min} to {max}"),
             };
 
         public Part Inner(string member) => new(_object[member], $"{path}: {member}");
 
         public IEnumerable<Part> Items(string member) =>
-            _object[member] is JsonArray items ? items.Select((item, i) => new Part(item, $"{path}: {member}[{i}]")) : throw Wrong(member, "is no list");
+            _object[member] is JsonArray items ? items.Select((item, i) => new Part(item, $"{path}: {member}[{i}]")) : throw Wrong(member, "must be an array");
 
         public CommandException Wrong(string member, string how) => CommandException.Usage($"{path}: {member} {how}.");
     }

@@ -6,15 +6,15 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Options;
 
 /// <summary>
-/// <c>config.json</c> of a data directory: the options of <c>start</c> without their dashes, as
+/// The <c>config.json</c> file of a data directory. Its keys are the options of <c>start</c> without the leading dashes:
 /// <code>
 /// {"bootstrap": ["/ip4/203.0.113.7/tcp/7421/p2p/12D3KooW…"], "profile": "light", "mdns": true, "max-credit": 5}
 /// </code>
-/// A member that is not known is an error that names the nearest one.
+/// An unknown key causes an error that suggests the closest known key.
 /// </summary>
 internal sealed class ConfigurationFile
 {
-    /// <summary>Its name in the data directory.</summary>
+    /// <summary>The name of the file in the data directory.</summary>
     public const string Name = "config.json";
 
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
@@ -23,11 +23,11 @@ internal sealed class ConfigurationFile
 
     private ConfigurationFile(string path, JsonObject values) => (Path, _values) = (path, values);
 
-    /// <summary>Where it is, or would be.</summary>
+    /// <summary>The path of the file, which might not exist.</summary>
     public string Path { get; }
 
-    /// <summary>Reads the file of a data directory; an empty one when there is none.</summary>
-    /// <exception cref="CommandException">It cannot be read, or says something that is wrong.</exception>
+    /// <summary>Reads the configuration file of a data directory. Returns an empty configuration if the file does not exist.</summary>
+    /// <exception cref="CommandException">The file cannot be read or is invalid.</exception>
     public static ConfigurationFile Read(string dataDirectory)
     {
         var path = System.IO.Path.Combine(dataDirectory, Name);
@@ -37,29 +37,29 @@ internal sealed class ConfigurationFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw CommandException.Usage($"{path} cannot be read: {e.Message}");
+            throw CommandException.Usage($"Cannot read {path}: {e.Message}");
         }
     }
 
-    /// <summary>Reads a file's text; <paramref name="source"/> names it in errors.</summary>
+    /// <summary>Parses the contents of a configuration file. <paramref name="source"/> identifies the file in error messages.</summary>
     internal static JsonObject Parse(string text, string source)
     {
         try
         {
             var values =
-                StrictJson.ParseNode(text, Lenient) as JsonObject ?? throw CommandException.Usage($"{source}: is no object, as {{\"profile\": \"light\"}}.");
+                StrictJson.ParseNode(text, Lenient) as JsonObject ?? throw CommandException.Usage($"{source}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
             return KnownNames.Refuse(values.Select(m => m.Key), Known.Value, "setting") is { } unknown
                 ? throw CommandException.Usage($"{source}: {unknown}")
                 : values;
         }
         catch (JsonException e)
         {
-            throw CommandException.Usage($"{source} is not JSON (line {e.LineNumber + 1}).");
+            throw CommandException.Usage($"{source} is not valid JSON (line {e.LineNumber + 1}).");
         }
     }
 
-    /// <summary>A value as the option takes it, those of a list separated by commas; null when the file does not say it.</summary>
-    /// <exception cref="CommandException">It is neither a text, a number nor a list of texts.</exception>
+    /// <summary>Returns a setting in command-line syntax, with array items joined by commas, or null if the file does not contain the setting.</summary>
+    /// <exception cref="CommandException">The value is not a string, a number or an array of strings.</exception>
     public string? Text(string name) =>
         _values[name] switch
         {
@@ -68,14 +68,14 @@ internal sealed class ConfigurationFile
             var one => Scalar(one, name),
         };
 
-    /// <summary>A value that is true or false; null when the file does not say it.</summary>
-    /// <exception cref="CommandException">It is neither.</exception>
+    /// <summary>Returns a Boolean setting, or null if the file does not contain the setting.</summary>
+    /// <exception cref="CommandException">The value is not a Boolean.</exception>
     public bool? Flag(string name) =>
         _values[name] switch
         {
             null => null,
             JsonValue value when value.TryGetValue<bool>(out var flag) => flag,
-            _ => throw CommandException.Usage($"{Path}: {name} is neither true nor false."),
+            _ => throw CommandException.Usage($"{Path}: {name} must be true or false."),
         };
 
     private string Scalar(JsonNode? value, string name) =>
@@ -83,6 +83,6 @@ internal sealed class ConfigurationFile
         {
             JsonValueKind.String => value.GetValue<string>(),
             JsonValueKind.Number => value.ToJsonString(),
-            _ => throw CommandException.Usage($"{Path}: {name} is neither a text, a number nor a list of texts."),
+            _ => throw CommandException.Usage($"{Path}: {name} must be a string, a number or an array of strings."),
         };
 }

@@ -4,41 +4,42 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The options of <c>start</c> that keep a peer's journals in a database, and let several processes take the peer over from each other.</summary>
+/// <summary>The <c>start</c> options that store a peer's journals in a database and enable failover between several processes.</summary>
 internal sealed class DatabaseOption
 {
     private const int LongestName = 64;
     private const string Off = "off";
 
-    /// <summary>The database.</summary>
+    /// <summary>The <c>--database</c> option, which specifies the PostgreSQL URL.</summary>
     public Option<string?> Url { get; } =
         new("--database")
         {
             Description =
-                "Keep the journals in PostgreSQL instead of files: postgres://USER:PASSWORD@HOST/NAME. Other users of this machine see options; "
-                + "give it by the environment, or in config.json (environment: HYPERSPACE_DATABASE; default: none).",
+                "Store the journals in PostgreSQL at postgres://USER:PASSWORD@HOST/NAME. Other users of this machine can see command lines, so "
+                    + "prefer the environment variable or config.json (default: none, journals are stored in files). [env: HYPERSPACE_DATABASE]",
         };
 
-    /// <summary>The cluster.</summary>
+    /// <summary>The <c>--cluster</c> option, which specifies the cluster name.</summary>
     public Option<string?> Cluster { get; } =
         new("--cluster")
         {
             Description =
-                "With --database: stand by while another process of this name runs the peer, and take it over when that one ends "
-                + "(environment: HYPERSPACE_CLUSTER; default: none).",
+                "The name of the cluster to join for failover. This process is a follower while another process leads, and can become the leader "
+                    + "when that process stops. Requires --database (default: none). [env: HYPERSPACE_CLUSTER]",
         };
 
-    /// <summary>Where processes that stand by connect.</summary>
+    /// <summary>The <c>--cluster-listen</c> option, which specifies the endpoint that the other processes connect to.</summary>
     public Option<string?> Listen { get; } =
         new("--cluster-listen")
         {
             Description =
-                "With --cluster: the other processes reach this one at HOST, on PORT and the next port. By it they share the peer's work and its API "
-                + "(environment: HYPERSPACE_CLUSTER_LISTEN; default: free ports on the private network that leads to the database; off: nowhere).",
+                "The HOST:PORT that the other cluster processes connect to, to share the peer's work and API. Also uses the next port; 'off' "
+                    + "disables listening. Requires --cluster (default: free ports on the private network that leads to the database). "
+                    + "[env: HYPERSPACE_CLUSTER_LISTEN]",
         };
 
-    /// <summary>What was given; null: no database.</summary>
-    /// <exception cref="CommandException">It cannot be meant.</exception>
+    /// <summary>Reads the database options, or returns null if no database is configured.</summary>
+    /// <exception cref="CommandException">A value is invalid.</exception>
     public DatabaseOptions? Read(ParseResult parsed)
     {
         var (address, source) = Settings.Given(parsed, Url, "DATABASE", "");
@@ -46,19 +47,19 @@ internal sealed class DatabaseOption
         var listen = Settings.Given(parsed, Listen, "CLUSTER_LISTEN", "");
         if (cluster.Length == 0 && listen.Text.Length > 0)
         {
-            throw CommandException.Usage($"{listen.Source}: only processes of a cluster connect there; name it with --cluster.");
+            throw CommandException.Usage($"{listen.Source}: this setting requires a cluster. Specify a cluster name with --cluster.");
         }
 
         if (address.Length == 0)
         {
             return cluster.Length == 0
                 ? null
-                : throw CommandException.Usage($"{clusterSource}: a cluster shares a database; name it with --database postgres://USER:PASSWORD@HOST/NAME.");
+                : throw CommandException.Usage($"{clusterSource}: a cluster requires a shared database. Specify one with --database postgres://USER:PASSWORD@HOST/NAME.");
         }
 
         if (cluster.Length > LongestName || cluster.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_' or '.')))
         {
-            throw CommandException.Usage($"{clusterSource}: a cluster's name has at most {LongestName} letters, digits, dots, - and _.");
+            throw CommandException.Usage($"{clusterSource}: invalid cluster name. Use at most {LongestName} letters, digits, dots, hyphens and underscores.");
         }
 
         if (!DatabaseUrl.TryParse(address, out var url, out var error))

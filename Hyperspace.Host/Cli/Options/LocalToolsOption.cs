@@ -5,41 +5,43 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>Which tools a peer has for its own agents, and what they may read.</summary>
+/// <summary>The <c>start</c> options that enable the built-in tools for a peer's local agents and set the folders that those tools may read.</summary>
 internal sealed class LocalToolsOption
 {
-    /// <summary>It has all that come with it.</summary>
+    /// <summary>The option value that enables all built-in tools.</summary>
     public const string All = "all";
 
-    /// <summary>It has none: its agents find what is registered, here and elsewhere.</summary>
+    /// <summary>The option value that disables the built-in tools. Local agents then find only the tools registered on this peer or other peers.</summary>
     public const string None = "none";
 
-    /// <summary><c>--local-tools</c>.</summary>
+    /// <summary>The <c>--local-tools</c> option.</summary>
     public Option<string?> Which { get; } =
         new("--local-tools")
         {
-            Description = "all or none: tools for this peer's own agents, which nobody else sees (environment: HYPERSPACE_LOCAL_TOOLS; default all).",
+            Description = "The built-in tools to enable for this peer's own agents: all or none. Other peers cannot see these tools (default: all). "
+                + "[env: HYPERSPACE_LOCAL_TOOLS]",
         };
 
-    /// <summary><c>--tool-folder</c>.</summary>
+    /// <summary>The <c>--tool-folder</c> option.</summary>
     public Option<string[]> Folders { get; } =
         new("--tool-folder")
         {
             Description =
-                "Folder whose files these tools may read; may be repeated (environment: HYPERSPACE_TOOL_FOLDER, separated by commas; "
-                + "default: the working directory, unless it is the home directory or above it).",
+                "A folder that the local tools may read. Can be repeated (default: the working directory, unless it is the home directory or "
+                    + "above). [env: HYPERSPACE_TOOL_FOLDER, comma-separated]",
         };
 
-    /// <summary><c>--search-url</c>.</summary>
+    /// <summary>The <c>--search-url</c> option.</summary>
     public Option<string?> Search { get; } =
         new("--search-url")
         {
             Description =
-                "Where web-research searches: the api.php of a MediaWiki, or the /search of a SearXNG (environment: HYPERSPACE_SEARCH_URL; default Wikipedia).",
+                "The search endpoint for the web-research tool: a MediaWiki api.php or SearXNG /search URL (default: Wikipedia). "
+                    + "[env: HYPERSPACE_SEARCH_URL]",
         };
 
-    /// <summary>What was chosen; null: no tools.</summary>
-    /// <exception cref="CommandException">A value is none that can be.</exception>
+    /// <summary>Reads the local tool options, or returns null if the local tools are disabled.</summary>
+    /// <exception cref="CommandException">A value is invalid.</exception>
     public LocalToolOptions? Read(ParseResult parsed)
     {
         var which = Settings.Given(parsed, Which, "LOCAL_TOOLS", All);
@@ -47,22 +49,22 @@ internal sealed class LocalToolsOption
         var url = Uri.TryCreate(search.Text, UriKind.Absolute, out var address) && address.Scheme is "http" or "https" ? address : null;
         if (search.Text.Length > 0 && url is null)
         {
-            throw CommandException.Usage($"{search.Source}: '{search.Text}' is no address of a search, as https://searx.example/search.");
+            throw CommandException.Usage($"{search.Source}: invalid search URL '{search.Text}'. Specify an http or https URL, such as https://searx.example/search.");
         }
 
         return which.Text switch
         {
             All => new LocalToolOptions { Folders = FoldersOf(Settings.Given(parsed, Folders, "TOOL_FOLDER", "")), Search = url },
             None => null,
-            _ => throw CommandException.Usage($"{which.Source}: '{which.Text}' is neither {All} nor {None}."),
+            _ => throw CommandException.Usage($"{which.Source}: invalid value '{which.Text}'. Specify {All} or {None}."),
         };
     }
 
-    /// <summary>The folder that a caller works in, for tools that read files; null where it holds all that a user has.</summary>
+    /// <summary>The caller's working directory, for tools that read files, or null if it is the home directory or above.</summary>
     public static string? WorkingFolder { get; } =
         HyperspaceClientOptions.WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
 
-    /// <summary>The working directory as a folder for tools; none where it holds all that a user has.</summary>
+    /// <summary>Returns the working directory as the only tool folder, or no folders if it is the home directory or above.</summary>
     internal static IReadOnlyList<string> DefaultFolders(string current, string home) =>
         HyperspaceClientOptions.WorkingFolder(current, home) is { } folder ? [folder] : [];
 
@@ -75,7 +77,7 @@ internal sealed class LocalToolsOption
 
         var folders = given.Text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(Path.GetFullPath).ToList();
         return folders.Find(folder => !Directory.Exists(folder)) is { } missing
-            ? throw CommandException.Usage($"{given.Source}: there is no folder '{missing}'.")
+            ? throw CommandException.Usage($"{given.Source}: folder '{missing}' does not exist.")
             : [.. folders.Select(Path.TrimEndingDirectorySeparator)];
     }
 }

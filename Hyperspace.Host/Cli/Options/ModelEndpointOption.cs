@@ -4,35 +4,38 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>An option of <c>start</c> that names a model: <c>--reflector openai=http://127.0.0.1:8000/v1,model=NAME</c>.</summary>
-/// <param name="name">The option, as <c>--reflector</c>.</param>
-/// <param name="variable">The environment variable that stands for it, without <c>HYPERSPACE_</c>.</param>
-/// <param name="use">What the model is for, and what happens without one.</param>
+/// <summary>A <c>start</c> option that specifies a model endpoint, such as <c>--reflector openai=http://127.0.0.1:8000/v1,model=NAME</c>.</summary>
+/// <param name="name">The option name, such as <c>--reflector</c>.</param>
+/// <param name="variable">The name of the option's environment variable, without the <c>HYPERSPACE_</c> prefix.</param>
+/// <param name="use">Help text that describes the model's purpose and the behavior without a model.</param>
 internal sealed class ModelEndpointOption(string name, string variable, string use)
 {
     internal const string KeyVariable = "HYPERSPACE_MODEL_KEY";
-    private const string Form = "give openai=URL,model=NAME or ollama=URL,model=NAME";
+    private const string Form = "Use openai=URL,model=NAME or ollama=URL,model=NAME";
 
-    /// <summary>The option, for the command.</summary>
+    /// <summary>The option to add to the command.</summary>
     public Option<string?> Option { get; } =
         new(name)
         {
             Description =
-                $"{use} As openai=http://127.0.0.1:8000/v1,model=NAME or ollama=http://127.0.0.1:11434,model=NAME; "
-                + $"a key, if it needs one, is in {KeyVariable} (environment: HYPERSPACE_{variable}; default: none).",
+                $"{use} Use openai=http://127.0.0.1:8000/v1,model=NAME or ollama=http://127.0.0.1:11434,model=NAME, and set {KeyVariable} if the "
+                    + $"endpoint needs an API key (default: none). [env: HYPERSPACE_{variable}]",
         };
 
-    /// <summary>The endpoint; null when none is given.</summary>
+    /// <summary>Reads the model endpoint, or returns null if none is configured.</summary>
     public ModelEndpoint? Read(ParseResult parsed)
     {
         var (text, source) = Settings.Given(parsed, Option, variable, "");
         return text.Length == 0 ? null : Parse(text, Key(), out var error) ?? throw CommandException.Usage($"{source}: {error}");
     }
 
-    /// <summary>The key of the models' endpoints; null when none is set.</summary>
+    /// <summary>Returns the API key for model endpoints, or null if none is set.</summary>
     internal static string? Key() => Environment.GetEnvironmentVariable(KeyVariable) is { Length: > 0 } key ? key : null;
 
-    /// <summary>Reads the option's text; null with what to do instead. The text is not repeated: people paste keys into addresses.</summary>
+    /// <summary>
+    /// Parses the option's value. Returns null and an error message if the value is invalid. The message never includes the value, because users paste API keys
+    /// into URLs.
+    /// </summary>
     internal static ModelEndpoint? Parse(string text, string? key, out string error)
     {
         var parts = text.Split(',', 2, StringSplitOptions.TrimEntries);
@@ -46,7 +49,7 @@ internal sealed class ModelEndpointOption(string name, string variable, string u
         };
         if (spoken is null || label != "model" || model.Length is 0 or > 256 || model.Any(char.IsControl))
         {
-            error = $"this names no model; {Form}.";
+            error = $"invalid model specification. {Form}.";
             return null;
         }
 
@@ -56,13 +59,13 @@ internal sealed class ModelEndpointOption(string name, string variable, string u
             || url.UserInfo.Length + url.Query.Length + url.Fragment.Length > 0
         )
         {
-            error = $"this is no address of a model; {Form}, with an http(s) URL without a user, a query or a fragment. A key goes into {KeyVariable}.";
+            error = $"invalid model URL. {Form}, with an http or https URL that has no user, query or fragment. Put the API key in {KeyVariable}.";
             return null;
         }
 
         if (key is not null && key.Any(c => !char.IsAscii(c) || char.IsControl(c)))
         {
-            error = $"the key in {KeyVariable} has characters that no header may have; copy it again.";
+            error = $"the API key in {KeyVariable} contains characters that are not allowed in an HTTP header. Copy the key again.";
             return null;
         }
 

@@ -7,42 +7,43 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The options of <c>start</c> by which a peer sells its tools over HTTP.</summary>
+/// <summary>The <c>start</c> options for selling a peer's tools over HTTP.</summary>
 internal sealed class PayCommandOptions
 {
     private static readonly PayOptions Default = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
 
     public Option<string?> Listen { get; } =
-        New("--pay-listen", "Sell priced tools over HTTP (402: MPP and x402) at IP:PORT; needs a chain (environment: HYPERSPACE_PAY_LISTEN; default: off).");
+        New("--pay-listen", "Sell priced tools over HTTP 402 (MPP and x402) at IP:PORT. Requires a configured chain (default: off). [env: HYPERSPACE_PAY_LISTEN]");
 
     public Option<string?> Url { get; } =
-        New("--pay-url", "With --pay-listen: its public address, as clients see it (environment: HYPERSPACE_PAY_URL; default http://IP:PORT).");
+        New("--pay-url", "The public URL that clients use to reach --pay-listen (default: http://IP:PORT). [env: HYPERSPACE_PAY_URL]");
 
     public Option<string?> MaxUnsettled { get; } =
         New(
             "--pay-max-unsettled",
-            "With --pay-listen: most that one payer may owe until it is settled on chain; "
-                + $"a single call may cost more (environment: HYPERSPACE_PAY_MAX_UNSETTLED; default {Text(Default.MaxUnsettledMicro)})."
+            $"With --pay-listen, the maximum amount that one payer may owe before on-chain settlement. "
+                + $"A single call may cost more (default: {Text(Default.MaxUnsettledMicro)}). [env: HYPERSPACE_PAY_MAX_UNSETTLED]"
         );
 
     public Option<string?> SettleAt { get; } =
         New(
             "--pay-settle-at",
-            "With --pay-listen: what a payer owes is settled once it comes to this (environment: HYPERSPACE_PAY_SETTLE_AT; "
-                + $"default {Text(Default.SettleAtMicro)})."
+            $"With --pay-listen, the unsettled amount per payer that triggers settlement (default: {Text(Default.SettleAtMicro)}). "
+                + $"[env: HYPERSPACE_PAY_SETTLE_AT]"
         );
 
     public Option<string?> SettleAfter { get; } =
         New(
             "--pay-settle-after",
-            "With --pay-listen: seconds after which a payment is settled, whatever it is worth (environment: HYPERSPACE_PAY_SETTLE_AFTER; "
-                + $"default {Default.SettleAfter.TotalSeconds:0})."
+            $"With --pay-listen, the number of seconds after which a payment is settled regardless of its amount (default: "
+                + $"{Default.SettleAfter.TotalSeconds:0}). [env: HYPERSPACE_PAY_SETTLE_AFTER]"
         );
 
     public Option<string?> Rate { get; } =
-        New("--pay-rate", $"With --pay-listen: requests a second from one address (environment: HYPERSPACE_PAY_RATE; default {Default.RequestsPerSecond}).");
+        New("--pay-rate", $"With --pay-listen, the rate limit in requests per second per client address (default: {Default.RequestsPerSecond}). "
+            + $"[env: HYPERSPACE_PAY_RATE]");
 
-    /// <summary>All of them, for the command.</summary>
+    /// <summary>All <c>--pay-*</c> options, to add to the command.</summary>
     public IReadOnlyList<Option> All => [Listen, Url, MaxUnsettled, SettleAt, SettleAfter, Rate];
 
     public PayOptions? Read(ParseResult parsed)
@@ -55,7 +56,7 @@ internal sealed class PayCommandOptions
 
         if (!IPEndPoint.TryParse(listen, out var endpoint) || !listen.Contains(':', StringComparison.Ordinal))
         {
-            throw CommandException.Usage($"{source}: '{listen}' is no address; give IP:PORT, as 127.0.0.1:7422.");
+            throw CommandException.Usage($"{source}: invalid address '{listen}'. Specify IP:PORT, such as 127.0.0.1:7422.");
         }
 
         return Default with
@@ -76,7 +77,7 @@ internal sealed class PayCommandOptions
         var (text, source) = Settings.Given(parsed, Url, "PAY_URL", "");
         return text.Length == 0 ? null
             : Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" && url.AbsolutePath == "/" && url.Query.Length == 0 ? url
-            : throw CommandException.Usage($"{source}: '{text}' is no public address; give http(s)://HOST[:PORT], without a path.");
+            : throw CommandException.Usage($"{source}: invalid public URL '{text}'. Specify http(s)://HOST[:PORT] without a path.");
     }
 
     private static ulong Money(ParseResult parsed, Option<string?> option, string variable, ulong fallback)
@@ -90,7 +91,7 @@ internal sealed class PayCommandOptions
         var (text, source) = Settings.Given(parsed, option, variable, fallback.ToString(CultureInfo.InvariantCulture));
         return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is >= 1 and <= 1_000_000
             ? number
-            : throw CommandException.Usage($"{source}: '{text}' is no number for this; give a whole number from 1 to 1000000.");
+            : throw CommandException.Usage($"{source}: invalid value '{text}'. Specify an integer from 1 to 1000000.");
     }
 
     private static string Text(ulong micro) => Amount.MicroUsdc(micro).ToDecimalString();

@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.Relay;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The options of <c>start</c> that limit what a relay gives away.</summary>
+/// <summary>The <c>start</c> options that limit the resources that a relay provides to other peers.</summary>
 internal sealed class RelayLimitOptions
 {
     private static readonly RelayServiceOptions Default = new();
@@ -13,36 +13,36 @@ internal sealed class RelayLimitOptions
     public Option<string?> Reservations { get; } =
         New(
             "--relay-reservations",
-            "With --profile relay: peers that may wait behind this one at once (environment: HYPERSPACE_RELAY_RESERVATIONS; "
-                + $"default {Default.MaxReservations})."
+            $"With --profile relay, the maximum number of peers that can hold a reservation at the same time (default: {Default.MaxReservations}). "
+                + $"[env: HYPERSPACE_RELAY_RESERVATIONS]"
         );
 
     public Option<string?> ReservationsPerIp { get; } =
         New(
             "--relay-reservations-per-ip",
-            "With --profile relay: how many of them from one IP address (environment: HYPERSPACE_RELAY_RESERVATIONS_PER_IP; "
-                + $"default {Default.MaxReservationsPerIp})."
+            $"With --profile relay, the maximum number of reservations per IP address (default: {Default.MaxReservationsPerIp}). "
+                + $"[env: HYPERSPACE_RELAY_RESERVATIONS_PER_IP]"
         );
 
     public Option<string?> Circuits { get; } =
         New(
             "--relay-circuits",
-            "With --profile relay: circuits at once from one peer, and to one peer (environment: HYPERSPACE_RELAY_CIRCUITS; "
-                + $"default {Default.MaxCircuitsPerPeer})."
+            $"With --profile relay, the maximum number of concurrent circuits from one peer, and to one peer (default: "
+                + $"{Default.MaxCircuitsPerPeer}). [env: HYPERSPACE_RELAY_CIRCUITS]"
         );
 
     public Option<string?> Bytes { get; } =
         New(
             "--relay-bytes",
-            "With --profile relay: bytes that a circuit carries each way, 0 without limit (environment: HYPERSPACE_RELAY_BYTES; "
-                + $"default {Default.CircuitLimit.Bytes})."
+            $"With --profile relay, the maximum number of bytes per circuit in each direction, or 0 for no limit (default: "
+                + $"{Default.CircuitLimit.Bytes}). [env: HYPERSPACE_RELAY_BYTES]"
         );
 
     public Option<string?> Seconds { get; } =
         New(
             "--relay-seconds",
-            "With --profile relay: seconds that a circuit lasts, 0 without limit (environment: HYPERSPACE_RELAY_SECONDS; "
-                + $"default {Default.CircuitLimit.Duration.TotalSeconds})."
+            $"With --profile relay, the maximum duration of a circuit in seconds, or 0 for no limit (default: "
+                + $"{Default.CircuitLimit.Duration.TotalSeconds}). [env: HYPERSPACE_RELAY_SECONDS]"
         );
 
     public RelayServiceOptions Read(ParseResult parsed) =>
@@ -64,6 +64,6 @@ internal sealed class RelayLimitOptions
         var (text, source) = Settings.Given(parsed, option, variable, fallback.ToString(CultureInfo.InvariantCulture));
         return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min
             ? number
-            : throw CommandException.Usage($"{source}: '{text}' is no number for this; give a whole number from {min} to {int.MaxValue}.");
+            : throw CommandException.Usage($"{source}: invalid value '{text}'. Specify an integer from {min} to {int.MaxValue}.");
     }
 }

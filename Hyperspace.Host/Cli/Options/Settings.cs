@@ -5,19 +5,18 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>Where a value of a peer's settings came from.</summary>
-/// <param name="Name">As the option without its dashes, and as the member of the configuration file.</param>
-/// <param name="Value">The value, as one would write it.</param>
-/// <param name="Source">The option, the environment variable, the file, or "default".</param>
+/// <summary>A resolved peer setting and the source of its value.</summary>
+/// <param name="Name">The option name without the leading dashes, which is also the key in the configuration file.</param>
+/// <param name="Value">The value in command-line syntax.</param>
+/// <param name="Source">The source of the value: the option, the environment variable, the configuration file, or "default".</param>
 internal sealed record Setting(string Name, string Value, string Source);
 
 /// <summary>
-/// The values of a peer's settings: what the command line says, else the environment, else the configuration file of the data directory, else the
-/// default. Remembers what was asked for, so that it can be shown.
+/// Resolves a peer's settings. Precedence: command line, environment, configuration file, default. Records each resolved setting so that it can be printed.
 /// </summary>
 internal sealed class Settings
 {
-    /// <summary>The source of a value that nobody gave.</summary>
+    /// <summary>The source name of a setting that has its default value.</summary>
     public const string Default = "default";
 
     private static readonly ConditionalWeakTable<ParseResult, Settings> All = [];
@@ -26,22 +25,22 @@ internal sealed class Settings
 
     private Settings(ConfigurationFile file) => _file = file;
 
-    /// <summary>Those of a command line.</summary>
-    /// <exception cref="CommandException">The configuration file cannot be used.</exception>
+    /// <summary>Returns the settings for a parsed command line.</summary>
+    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static Settings Of(ParseResult parsed) => All.GetValue(parsed, p => new Settings(ConfigurationFile.Read(p.GetValue(CommonOptions.Data)!.FullName)));
 
-    /// <summary>The configuration file, which need not be there.</summary>
+    /// <summary>The path of the configuration file, which might not exist.</summary>
     public string File => _file.Path;
 
-    /// <summary>What was asked for so far.</summary>
+    /// <summary>The settings that have been resolved so far.</summary>
     public IReadOnlyList<Setting> Used => _used;
 
-    /// <summary>The value of an option, and what to name when it is wrong.</summary>
-    /// <param name="parsed">The command line.</param>
-    /// <param name="option">The option.</param>
-    /// <param name="variable">Its environment variable, without <c>HYPERSPACE_</c>.</param>
-    /// <param name="fallback">The default.</param>
-    /// <exception cref="CommandException">The configuration file cannot be used.</exception>
+    /// <summary>Returns an option's effective value and the name of its source, for use in error messages.</summary>
+    /// <param name="parsed">The parsed command line.</param>
+    /// <param name="option">The option to resolve.</param>
+    /// <param name="variable">The name of the option's environment variable, without the <c>HYPERSPACE_</c> prefix.</param>
+    /// <param name="fallback">The default value.</param>
+    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static (string Text, string Source) Given(ParseResult parsed, Option<string?> option, string variable, string fallback) =>
         Of(parsed).Given(parsed.GetValue(option), option.Name, variable, fallback);
 
@@ -49,8 +48,8 @@ internal sealed class Settings
     public static (string Text, string Source) Given(ParseResult parsed, Option<string[]> option, string variable, string fallback) =>
         Of(parsed).Given(parsed.GetValue(option) is { Length: > 0 } several ? string.Join(',', several) : null, option.Name, variable, fallback);
 
-    /// <summary>Whether an option that takes no value is set, on the command line or in the file.</summary>
-    /// <exception cref="CommandException">The configuration file cannot be used.</exception>
+    /// <summary>Returns whether a flag is set on the command line or in the configuration file.</summary>
+    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
     public static bool IsSet(ParseResult parsed, Option<bool> option)
     {
         var settings = Of(parsed);
@@ -63,7 +62,7 @@ internal sealed class Settings
         return isSet;
     }
 
-    /// <summary>The name of an option in the configuration file.</summary>
+    /// <summary>Returns an option's key in the configuration file.</summary>
     public static string NameOf(Option option) => option.Name.TrimStart('-');
 
     private (string Text, string Source) Given(string? text, string option, string variable, string fallback)

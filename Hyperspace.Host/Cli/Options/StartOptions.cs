@@ -10,66 +10,66 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The options of <c>start</c> that say what peer it is, and how they are read: see <see cref="Settings"/> for what comes first.</summary>
+/// <summary>Defines and reads the <c>start</c> options that configure a peer. See <see cref="Settings"/> for the precedence of setting sources.</summary>
 internal sealed class StartOptions
 {
     private static readonly string DefaultListen = $"/ip4/0.0.0.0/tcp/{PeerOptions.DefaultPort}";
 
     private readonly Option<string?> _apiPort = new("--api-port")
     {
-        Description = $"Port of the local API on 127.0.0.1; 0 picks a free one (environment: HYPERSPACE_API_PORT; default {PeerOptions.DefaultApiPort}).",
+        Description = $"The port of the local API on 127.0.0.1, or 0 for any free port (default: {PeerOptions.DefaultApiPort}). [env: HYPERSPACE_API_PORT]",
     };
 
     private readonly Option<string[]> _listen = new("--listen")
     {
-        Description = $"Multiaddr to listen on; may be repeated (environment: HYPERSPACE_LISTEN, separated by commas; default {DefaultListen}).",
+        Description = $"A multiaddr to listen on. Can be repeated (default: {DefaultListen}). [env: HYPERSPACE_LISTEN, comma-separated]",
     };
 
     private readonly Option<string[]> _bootstrap = new("--bootstrap")
     {
-        Description = "Multiaddr with /p2p/… of a peer to join through; may be repeated (environment: HYPERSPACE_BOOTSTRAP, separated by commas).",
+        Description = "The multiaddr of a bootstrap peer, including /p2p/…. Can be repeated (default: none). [env: HYPERSPACE_BOOTSTRAP, comma-separated]",
     };
 
     private readonly Option<string?> _profile = new("--profile")
     {
         Description =
-            "full, light: a client that offers nothing, or relay: it also leads others to peers that cannot be dialled "
-            + "(environment: HYPERSPACE_PROFILE; default full).",
+            "The peer's role: 'full', 'light' for a client that offers nothing, or 'relay' to also forward connections to peers that cannot be "
+                + "dialed (default: full). [env: HYPERSPACE_PROFILE]",
     };
 
     private readonly Option<string[]> _relay = new("--relay")
     {
         Description =
-            "Multiaddr with /p2p/… of a relay through which others reach this peer unless they can dial it; "
-            + "may be repeated (environment: HYPERSPACE_RELAY, separated by commas).",
+            "The multiaddr of a relay, including /p2p/…, for peers that cannot dial this peer directly. Can be repeated (default: none). "
+                + "[env: HYPERSPACE_RELAY, comma-separated]",
     };
 
-    private readonly Option<bool> _mdns = new("--mdns") { Description = "Find the peers of the local network by multicast DNS, and be found." };
+    private readonly Option<bool> _mdns = new("--mdns") { Description = "Discover peers and advertise this peer on the local network with multicast DNS." };
 
     private readonly Option<string?> _credit = new("--max-credit")
     {
-        Description = "Largest deposit in USDC that is accepted from a payer on trust (environment: HYPERSPACE_MAX_CREDIT; default 10).",
+        Description = "The maximum deposit, in USDC, to accept from a payer on credit (default: 10). [env: HYPERSPACE_MAX_CREDIT]",
     };
 
     private readonly Option<bool> _keep = new("--no-refunds")
     {
-        Description = "Keep the price of calls whose tool failed. Without it they are given back, within limits for each payer.",
+        Description = "Do not refund calls whose tool failed. By default, failed calls are refunded up to a limit per payer.",
     };
 
     private readonly Option<string?> _chains = new("--chains")
     {
         Description =
-            $"File that describes the chains to settle on (environment: HYPERSPACE_CHAINS; default {ChainsFile.Name} in the data directory, if it is there).",
+            $"The file that lists the chains to settle on (default: {ChainsFile.Name} in the data directory, if it exists). [env: HYPERSPACE_CHAINS]",
     };
 
     private readonly StripeOption _stripe = new();
     private readonly ModelEndpointOption _reflector = new(
         "--reflector",
         "REFLECTOR",
-        "Model that reflects on this peer's runs; without one they are contrasted and counted."
+        "The model that derives lessons from this peer's runs. Without a model, lessons come from comparing and counting runs."
     );
 
-    private readonly ModelEndpointOption _planner = new("--planner", "PLANNER", "Model that plans tasks when it is asked to; without one callers plan.");
+    private readonly ModelEndpointOption _planner = new("--planner", "PLANNER", "The model that plans tasks on request. Without a model, callers must supply their own plans.");
 
     private readonly RelayLimitOptions _limits = new();
     private readonly PayCommandOptions _pay = new();
@@ -78,17 +78,17 @@ internal sealed class StartOptions
     private readonly Option<string?> _akka = new("--akka-listen")
     {
         Description =
-            "Serve other Akka.NET actor systems of yours at HOST:PORT, as they reach this machine; "
-            + "'hyperspace akka allow' lets one in (environment: HYPERSPACE_AKKA_LISTEN; default: off).",
+            "Accept connections from your other Akka.NET actor systems at HOST:PORT, the address they use for this machine. "
+                + "Grant access with 'hyperspace akka allow' (default: off). [env: HYPERSPACE_AKKA_LISTEN]",
     };
 
     private readonly DatabaseOption _database = new();
     private readonly LogOptions _log = new();
 
-    /// <summary>Makes them; the options of one command can't be those of another.</summary>
+    /// <summary>Creates a new set of options. Option instances cannot be shared between commands.</summary>
     public StartOptions() => _profile.CompletionSources.Add("full", "light", "relay");
 
-    /// <summary>All of them, for the command.</summary>
+    /// <summary>All peer options, to add to a command.</summary>
     public IEnumerable<Option> All =>
         [
             _apiPort,
@@ -123,8 +123,8 @@ internal sealed class StartOptions
             .. _pay.All,
         ];
 
-    /// <summary>How the peer is set up, and the port of its API.</summary>
-    /// <exception cref="CommandException">A value cannot be meant.</exception>
+    /// <summary>Reads the peer's configuration and API port.</summary>
+    /// <exception cref="CommandException">A value is invalid.</exception>
     public (PeerOptions Options, int ApiPort) Read(ParseResult parsed)
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
@@ -155,24 +155,24 @@ internal sealed class StartOptions
         return (options, PortOf(Settings.Given(parsed, _apiPort, "API_PORT", $"{PeerOptions.DefaultApiPort}")));
     }
 
-    /// <summary>What the peer logs.</summary>
-    /// <exception cref="CommandException">A value cannot be meant.</exception>
+    /// <summary>Reads the peer's log settings.</summary>
+    /// <exception cref="CommandException">A value is invalid.</exception>
     public LogSettings ReadLog(ParseResult parsed) => _log.Read(parsed);
 
-    /// <summary>An address of this machine; null: none was given.</summary>
-    /// <exception cref="CommandException">It is none.</exception>
+    /// <summary>Parses a local HOST:PORT endpoint, or returns null if the setting is empty.</summary>
+    /// <exception cref="CommandException">The value is not a valid endpoint.</exception>
     public static ClusterEndpoint? EndpointOf((string Text, string Source) given) =>
         given.Text.Length == 0 ? null
         : given.Text.LastIndexOf(':') is > 0 and var colon
         && Uri.CheckHostName(given.Text[..colon]) is UriHostNameType.Dns or UriHostNameType.IPv4
         && ushort.TryParse(given.Text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
             ? new ClusterEndpoint(given.Text[..colon], port)
-        : throw CommandException.Usage($"{given.Source}: '{given.Text}' is no address; give HOST:PORT, as 10.0.0.7:7423.");
+        : throw CommandException.Usage($"{given.Source}: invalid address '{given.Text}'. Specify HOST:PORT, such as 10.0.0.7:7423.");
 
     private static int PortOf((string Text, string Source) given) =>
         int.TryParse(given.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port <= IPEndPoint.MaxPort
             ? port
-            : throw CommandException.Usage($"{given.Source}: '{given.Text}' is not a port; give a whole number from 0 to {IPEndPoint.MaxPort}.");
+            : throw CommandException.Usage($"{given.Source}: invalid port '{given.Text}'. Specify an integer from 0 to {IPEndPoint.MaxPort}.");
 
     private static PeerProfile ProfileOf((string Text, string Source) given) =>
         given.Text.ToLowerInvariant() switch
@@ -180,7 +180,7 @@ internal sealed class StartOptions
             "full" => PeerProfile.Full,
             "light" => PeerProfile.Light,
             "relay" => PeerProfile.Relay,
-            _ => throw CommandException.Usage($"{given.Source}: '{given.Text}' is not a profile; give full, light or relay."),
+            _ => throw CommandException.Usage($"{given.Source}: invalid profile '{given.Text}'. Specify full, light or relay."),
         };
 
     private static ulong CreditOf((string Text, string Source) given) =>
@@ -193,12 +193,12 @@ internal sealed class StartOptions
                 .Select(t =>
                     Multiaddr.TryParse(t, out var address)
                         ? address
-                        : throw CommandException.Usage($"{given.Source}: '{t}' is not a multiaddr, as /ip4/127.0.0.1/tcp/7421.")
+                        : throw CommandException.Usage($"{given.Source}: invalid multiaddr '{t}'. Specify an address such as /ip4/127.0.0.1/tcp/7421.")
                 ),
         ];
 
     private static List<Multiaddr> WithPeers((string Text, string Source) given) =>
         Addresses(given) is var addresses && addresses.Find(a => a.PeerId is null) is { } nameless
-            ? throw CommandException.Usage($"{given.Source}: '{nameless}' does not say which peer it is; add its /p2p/….")
+            ? throw CommandException.Usage($"{given.Source}: '{nameless}' has no peer ID. Append /p2p/PEER_ID to the address.")
             : addresses;
 }

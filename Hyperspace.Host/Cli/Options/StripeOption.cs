@@ -5,36 +5,37 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>The options of <c>start</c> that name the Stripe account and its card, which pays servers that take cards.</summary>
+/// <summary>The <c>start</c> options that configure the Stripe account and card for paying servers that accept cards.</summary>
 internal sealed class StripeOption
 {
     private const int MaxId = 512;
 
-    /// <summary>The secret key.</summary>
+    /// <summary>The <c>--stripe-key</c> option, which specifies the secret key.</summary>
     public Option<string?> Key { get; } =
         new("--stripe-key")
         {
             Description =
-                "Secret or restricted key of your Stripe account, to pay servers that charge cards by MPP. Other users of this machine see options; "
-                + "give it by the environment, or in config.json (environment: HYPERSPACE_STRIPE_KEY; default: none).",
+                "The secret or restricted key of your Stripe account, for paying servers that charge cards through MPP. Other users of this machine "
+                    + "can see command lines, so prefer the environment variable or config.json (default: none). [env: HYPERSPACE_STRIPE_KEY]",
         };
 
-    /// <summary>The card.</summary>
+    /// <summary>The <c>--stripe-payment-method</c> option, which specifies the card.</summary>
     public Option<string?> PaymentMethod { get; } =
         new("--stripe-payment-method")
         {
-            Description = "With a Stripe key: the card of that account that pays, as pm_… (environment: HYPERSPACE_STRIPE_PAYMENT_METHOD; default: none).",
+            Description = "The ID (pm_…) of the card in your Stripe account to pay with. Requires a Stripe key (default: none). "
+                + "[env: HYPERSPACE_STRIPE_PAYMENT_METHOD]",
         };
 
-    /// <summary>Where Stripe's API is.</summary>
+    /// <summary>The <c>--stripe-url</c> option, which specifies the URL of the Stripe API.</summary>
     public Option<string?> Url { get; } =
         new("--stripe-url")
         {
-            Description = $"Where Stripe's API is, or a proxy for it (environment: HYPERSPACE_STRIPE_URL; default {StripeOptions.DefaultUrl}).",
+            Description = $"The URL of the Stripe API or a proxy for it (default: {StripeOptions.DefaultUrl}). [env: HYPERSPACE_STRIPE_URL]",
         };
 
-    /// <summary>What was given; null: no account.</summary>
-    /// <exception cref="CommandException">It cannot be meant. No error repeats the key.</exception>
+    /// <summary>Reads the Stripe options, or returns null if no account is configured.</summary>
+    /// <exception cref="CommandException">A value is invalid. The error message never includes the key.</exception>
     public StripeOptions? Read(ParseResult parsed)
     {
         var (key, keySource) = Settings.Given(parsed, Key, "STRIPE_KEY", "");
@@ -47,12 +48,14 @@ internal sealed class StripeOption
 
         if (!IsId(key, "sk_", "rk_"))
         {
-            throw CommandException.Usage($"{(key.Length > 0 ? keySource : Key.Name)}: give a secret key of your Stripe account, as sk_live_… or rk_live_….");
+            throw CommandException.Usage($"{(key.Length > 0 ? keySource : Key.Name)}: missing or invalid Stripe key. "
+                + $"Specify a secret key (sk_live_…) or a restricted key (rk_live_…).");
         }
 
         if (!IsId(method, "pm_"))
         {
-            throw CommandException.Usage($"{(method.Length > 0 ? methodSource : PaymentMethod.Name)}: give a card of your Stripe account, as pm_….");
+            throw CommandException.Usage($"{(method.Length > 0 ? methodSource : PaymentMethod.Name)}: missing or invalid payment method. "
+                + $"Specify the ID (pm_…) of a card in your Stripe account.");
         }
 
         return
@@ -61,7 +64,8 @@ internal sealed class StripeOption
             && url.UserInfo.Length + url.Fragment.Length == 0
             && (url.Scheme == Uri.UriSchemeHttps || (url.Scheme == Uri.UriSchemeHttp && PublicAddresses.IsLoopback(url.Host)))
             ? new StripeOptions(key, method, url)
-            : throw CommandException.Usage($"{addressSource}: give https://HOST, or http://127.0.0.1:PORT on this machine: the key is sent there.");
+            : throw CommandException.Usage($"{addressSource}: invalid Stripe URL. Specify https://HOST, or http://127.0.0.1:PORT for this machine, because the secret key is "
+                + $"sent to this URL.");
     }
 
     private static bool IsId(string text, params string[] prefixes) =>

@@ -1,9 +1,9 @@
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Whose calls arrive over a connection, as far as the connection tells.</summary>
-/// <param name="Runs">The runs of this peer.</param>
-/// <param name="RunId">The run that they belong to; null when each call tells.</param>
-/// <param name="Budget">What a run may spend in all, in USDC.</param>
-/// <param name="CallId">Names the call: one that arrives twice is run and paid once.</param>
-/// <param name="Folder">The folder that the agent works in.</param>
+/// <summary>The identity and settings of the agent behind an MCP connection, as supplied in its request headers.</summary>
+/// <param name="Runs">The cache of this peer's agent runs.</param>
+/// <param name="RunId">The ID of the run that the calls belong to, or null if each call supplies its own run ID.</param>
+/// <param name="Budget">The total budget of a run, in USDC.</param>
+/// <param name="CallId">The idempotency key of the call. A call that arrives twice is executed and paid once.</param>
+/// <param name="Folder">The agent's working directory.</param>
 internal sealed record AgentCaller(AgentRuns Runs, string? RunId, decimal Budget = AgentRuns.DefaultBudget, string? CallId = null, string? Folder = null);

@@ -7,15 +7,15 @@ using Hyperspace.Host.Api.Methods;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// What one agent does over MCP: one budget, and a session for each of its tasks, so that a task's trace has only what was done for it. The
-/// sessions are numbered, so that a run goes on with what is left of its budget after a restart of this peer. Safe for concurrent use.
+/// The state of one agent's work over MCP. A run has one budget and a separate session per task, so that each trace contains only the calls of that task.
+/// Sessions are numbered, which lets a run resume with its remaining budget after the peer restarts. This type is thread-safe.
 /// </summary>
-/// <param name="id">Names it.</param>
-/// <param name="budget">What all of its sessions may spend together, in USDC.</param>
-/// <param name="api">The peer.</param>
+/// <param name="id">The run ID.</param>
+/// <param name="budget">The total budget of all the run's sessions, in USDC.</param>
+/// <param name="api">The peer's API.</param>
 internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
 {
-    /// <summary>Most answers and tools of a run that are remembered.</summary>
+    /// <summary>The maximum number of cached tools, and of cached idempotency keys, per run.</summary>
     private const int MaxRemembered = 256;
 
     private readonly SemaphoreSlim _gate = new(1);
@@ -24,19 +24,19 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
     private string? _sessionId;
     private int _number;
 
-    /// <summary>Names it.</summary>
+    /// <summary>The run ID.</summary>
     public string Id => id;
 
-    /// <summary>The peer.</summary>
+    /// <summary>The peer's API.</summary>
     public IHyperspaceApi Api => api;
 
-    /// <summary>What the agent said last that it is doing, if anything.</summary>
+    /// <summary>The agent's most recent description of its task, or null if there is none.</summary>
     public string? Task { get; set; }
 
-    /// <summary>What learning.context handed out for the task, and for which task type.</summary>
+    /// <summary>The task type and context ID that <c>learning.context</c> returned for the current task.</summary>
     public (string TaskType, string ContextId)? Context { get; set; }
 
-    /// <summary>The session of the task that is under way.</summary>
+    /// <summary>Returns the session ID of the current task, beginning a session if necessary.</summary>
     public async Task<string> SessionAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
@@ -50,7 +50,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
         }
     }
 
-    /// <summary>Ends the task: the next call begins another session, with what is left of the budget.</summary>
+    /// <summary>Ends the current task. The next call begins a new session with the remaining budget.</summary>
     public async Task EndTaskAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
@@ -68,7 +68,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
         }
     }
 
-    /// <summary>Remembers what the agent was shown, so that it may name a tool without its provider.</summary>
+    /// <summary>Caches a tool that was returned to the agent, so that the agent can refer to it by name without the provider.</summary>
     public void Show(Tool tool)
     {
         if (_shown.Count >= MaxRemembered)
@@ -79,13 +79,16 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
         _shown[tool.Id] = tool;
     }
 
-    /// <summary>The tools that the agent was shown under a name or an id.</summary>
+    /// <summary>Returns the cached tools with the specified name or ID.</summary>
     public IReadOnlyList<Tool> Shown(string nameOrId) => [.. _shown.Values.Where(t => t.Id == nameOrId || t.Name == nameOrId)];
 
-    /// <summary>The idempotency key of a call that is to be answered again: one that the client gave up, or whose answer has more parts.</summary>
+    /// <summary>
+    /// Returns the stored idempotency key of a call, or null if there is none. A key is stored while a call may be repeated: after the client canceled it, or
+    /// while its result has more parts.
+    /// </summary>
     public string? KeyOf(string call) => _keys.GetValueOrDefault(call);
 
-    /// <summary>Keeps the idempotency key of a call for when it is repeated.</summary>
+    /// <summary>Stores the idempotency key of a call, for reuse when the call is repeated.</summary>
     public void KeepKey(string call, string key)
     {
         if (_keys.Count >= MaxRemembered)
@@ -96,7 +99,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
         _keys[call] = key;
     }
 
-    /// <summary>The next call like that is another one.</summary>
+    /// <summary>Removes the idempotency key of a call, so that the next identical call is executed as a new call.</summary>
     public void ForgetKey(string call) => _keys.TryRemove(call, out _);
 
     private async Task<string> FindOrBeginAsync(CancellationToken cancellationToken)
@@ -111,7 +114,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api)
         return (await api.CallAsync(new StateBegin(terms, "mcp", IdempotencyKey: KeyOf(++_number)), cancellationToken)).Id;
     }
 
-    /// <summary>The newest session, found in steps that double: a run may have had very many.</summary>
+    /// <summary>Finds the run's newest session. Uses exponential search, because a run may have many sessions.</summary>
     private async Task<Session?> FindLastAsync(CancellationToken cancellationToken)
     {
         Session? last = null;

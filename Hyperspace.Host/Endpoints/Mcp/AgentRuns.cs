@@ -4,14 +4,14 @@ using Microsoft.Extensions.Caching.Memory;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>The runs that agents have at this peer over MCP. One that is forgotten goes on from its sessions when it is named again.</summary>
-/// <param name="api">The peer.</param>
+/// <summary>A cache of the agents' MCP runs on this peer. An evicted run resumes from its sessions when its ID is used again.</summary>
+/// <param name="api">The peer's API.</param>
 internal sealed class AgentRuns(IHyperspaceApi api) : IDisposable
 {
-    /// <summary>Longest id of a run.</summary>
+    /// <summary>The maximum length of a run ID.</summary>
     public const int MaxIdCharacters = 128;
 
-    /// <summary>What a run may spend unless its client says otherwise, in USDC.</summary>
+    /// <summary>The default budget of a run, in USDC.</summary>
     public const decimal DefaultBudget = 1;
 
     private const int MaxRuns = 4096;
@@ -19,12 +19,12 @@ internal sealed class AgentRuns(IHyperspaceApi api) : IDisposable
     private readonly MemoryCache _runs = new(new MemoryCacheOptions { SizeLimit = MaxRuns });
     private readonly Lock _gate = new();
 
-    /// <summary>An id for a run.</summary>
+    /// <summary>Generates a random run ID.</summary>
     public static string NewId() => RandomNumberGenerator.GetHexString(12, lowercase: true);
 
-    /// <summary>The run of an id, which begins with its first call.</summary>
-    /// <param name="id">Names it.</param>
-    /// <param name="budget">What it may spend in all, in USDC.</param>
+    /// <summary>Returns the run with the specified ID, creating it on first use.</summary>
+    /// <param name="id">The run ID.</param>
+    /// <param name="budget">The total budget of the run, in USDC.</param>
     public AgentRun Get(string id, decimal budget)
     {
         lock (_gate)

@@ -12,22 +12,22 @@ using ModelContextProtocol.Server;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// A tool of this peer's MCP server. Its schema is written by hand: clients refuse the union types that are generated for what may be null.
-/// Where the connection does not tell whose call it is, the tool has an argument for that: the first answer hands it out.
+/// The base class for the tools of this peer's MCP server. Schemas are handwritten, because clients reject the union types generated for nullable members. If
+/// the connection does not identify the run, the tool gets an extra <c>run</c> argument, and the first result returns the ID to pass.
 /// </summary>
 internal abstract class AgentTool : McpServerTool
 {
     private const string RunArgument = "run";
 
-    /// <param name="definition">What clients see.</param>
-    /// <param name="caller">Whose calls these are.</param>
+    /// <param name="definition">The tool definition that clients see.</param>
+    /// <param name="caller">The calling agent.</param>
     protected AgentTool(Tool definition, AgentCaller caller)
     {
         Caller = caller;
         ProtocolTool = caller.RunId is null ? WithRunArgument(definition) : definition;
     }
 
-    /// <summary>Whose calls these are.</summary>
+    /// <summary>The calling agent.</summary>
     protected AgentCaller Caller { get; }
 
     /// <inheritdoc/>
@@ -40,7 +40,7 @@ internal abstract class AgentTool : McpServerTool
     public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
         await AnswerAsync(request, CallAsync, cancellationToken);
 
-    /// <summary>Has a call carried out in its run, and says in words what went wrong.</summary>
+    /// <summary>Executes a call in its run and converts exceptions to error results.</summary>
     protected async Task<CallToolResult> AnswerAsync(
         RequestContext<CallToolRequestParams> request,
         Func<AgentRun, JsonElement, CancellationToken, Task<CallToolResult>> carryOut,
@@ -71,34 +71,34 @@ internal abstract class AgentTool : McpServerTool
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // The server's last resort: a defect is logged whole and told without its inside.
-            request.Services!.GetRequiredService<ILogger<AgentTool>>().LogError(e, "A tool of the MCP server failed.");
-            result = Failed("The peer failed on this call; its log says more.");
+            // Last-resort handler: log the full exception, but do not expose its details to the client.
+            request.Services!.GetRequiredService<ILogger<AgentTool>>().LogError(e, "Unhandled exception in an MCP tool.");
+            result = Failed("The call failed with an internal error. See the peer's log for details.");
         }
 
         if (given is null)
         {
             result.Content.Add(
-                new TextContentBlock { Text = $"Give \"run\": \"{run.Id}\" with later calls: they share a budget and are learned from together." }
+                new TextContentBlock { Text = $"Pass \"run\": \"{run.Id}\" in later calls, so that they share one budget and are recorded together." }
             );
         }
 
         return result;
     }
 
-    /// <summary>Carries a call out.</summary>
-    /// <exception cref="HyperspaceException">The peer refuses it.</exception>
-    /// <exception cref="JsonRpcException">The arguments don't fit.</exception>
+    /// <summary>Executes the tool call.</summary>
+    /// <exception cref="HyperspaceException">The peer rejected the call.</exception>
+    /// <exception cref="JsonRpcException">The arguments are invalid.</exception>
     protected abstract Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken);
 
-    /// <summary>What is being done for a call that takes long. A tool's object serves one request.</summary>
-    protected virtual Task<string> ProgressAsync(AgentRun run, CancellationToken cancellationToken) => Task.FromResult("The peer works on it.");
+    /// <summary>Returns the progress message for a long-running call. Each tool instance serves a single request.</summary>
+    protected virtual Task<string> ProgressAsync(AgentRun run, CancellationToken cancellationToken) => Task.FromResult("The call is in progress.");
 
-    /// <summary>What clients see of a tool.</summary>
-    /// <param name="name">Lower-case letters and underscores.</param>
-    /// <param name="description">For the model.</param>
-    /// <param name="schema">JSON Schema of an object, without union types.</param>
-    /// <param name="isReadOnly">It changes nothing and costs nothing.</param>
+    /// <summary>Creates the tool definition that clients see.</summary>
+    /// <param name="name">The tool name, in lowercase letters and underscores.</param>
+    /// <param name="description">The description that the model reads.</param>
+    /// <param name="schema">The JSON Schema of the arguments object, without union types.</param>
+    /// <param name="isReadOnly">Whether the tool is free and has no side effects.</param>
     protected static Tool Define(string name, string description, string schema, bool isReadOnly) =>
         new()
         {
@@ -108,20 +108,20 @@ internal abstract class AgentTool : McpServerTool
             Annotations = isReadOnly ? new ToolAnnotations { ReadOnlyHint = true } : new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true },
         };
 
-    /// <summary>The arguments as a record; what does not fit is refused in a sentence that names it.</summary>
+    /// <summary>Deserializes the arguments into a record. An invalid argument causes an error that names the argument.</summary>
     protected static TArguments Read<TArguments>(JsonElement arguments)
     {
         var record = ApiRecord.Of(typeof(TArguments));
         return (TArguments)RequestReader.Read(record, AsMeant(record, arguments));
     }
 
-    /// <summary>An answer in words.</summary>
+    /// <summary>Creates a successful text result.</summary>
     protected static CallToolResult Said(string text) => new() { Content = [new TextContentBlock { Text = text }] };
 
-    /// <summary>Why the call came to nothing, for the model to act on.</summary>
+    /// <summary>Creates an error result with a message that the model can act on.</summary>
     protected static CallToolResult Failed(string why) => new() { Content = [new TextContentBlock { Text = why }], IsError = true };
 
-    /// <summary>Models give numbers as text, and one text where a list is asked for.</summary>
+    /// <summary>Corrects two common model mistakes: a number passed as a string, and a single string passed instead of an array.</summary>
     private static JsonElement AsMeant(ApiRecord record, JsonElement arguments)
     {
         var meant = JsonObject.Create(arguments)!;

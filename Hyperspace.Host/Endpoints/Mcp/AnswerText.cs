@@ -1,20 +1,20 @@
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// Keeps answers below the size at which clients refuse them: Claude Code takes 25,000 tokens. Their number is estimated from above, in one pass:
-/// a tool may answer anything, and tokenizers take very long for some texts.
+/// Splits tool results into parts that fit client size limits (25,000 tokens in Claude Code). The token count is an upper-bound estimate computed in one pass,
+/// because tool output is arbitrary and tokenizers are very slow on some input.
 /// </summary>
 internal static class AnswerText
 {
-    /// <summary>Most tokens of an answer.</summary>
+    /// <summary>The maximum number of tokens in one result.</summary>
     public const int MaxTokens = 20_000;
 
     private const int UnitsPerToken = 4;
 
-    /// <summary>True when clients may refuse a text.</summary>
+    /// <summary>Returns whether a string may exceed the size limit of clients.</summary>
     public static bool IsTooLong(string text) => LengthOfPart(text, 0) < text.Length;
 
-    /// <summary>The texts that a long one is answered in, each short enough.</summary>
+    /// <summary>Splits a string into parts that each fit the size limit.</summary>
     public static IReadOnlyList<string> Parts(string text)
     {
         var parts = new List<string>();
@@ -38,11 +38,11 @@ internal static class AnswerText
             to++;
         }
 
-        // Not between the two halves of a character.
+        // Do not split a surrogate pair.
         return to - from - (to < text.Length && char.IsLowSurrogate(text[to]) ? 1 : 0);
     }
 
-    // Base64 has two characters a token, words have more; what is no letter of English may be a token of its own.
+    // Base64 takes about two characters per token and words take more. Any character other than an ASCII letter, digit or space may be a token by itself.
     private static int UnitsOf(char c) =>
         char.IsAsciiLetterOrDigit(c) ? UnitsPerToken / 2
         : c == ' ' ? UnitsPerToken / 4

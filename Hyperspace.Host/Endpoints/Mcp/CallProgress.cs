@@ -5,16 +5,16 @@ using ModelContextProtocol.Server;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Tells a client how its call goes, when it asked for that by a progress token.</summary>
+/// <summary>Sends progress notifications to MCP clients that supply a progress token.</summary>
 internal static class CallProgress
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
 
-    /// <summary>What a call comes to. Until then the client is told every three seconds.</summary>
-    /// <param name="request">The call.</param>
-    /// <param name="call">Its answer.</param>
-    /// <param name="say">What is being done for it, in a sentence.</param>
-    /// <param name="cancellationToken">The client gives the call up.</param>
+    /// <summary>Waits for a call's result and sends a progress notification every three seconds until then.</summary>
+    /// <param name="request">The MCP request.</param>
+    /// <param name="call">The task that produces the call's result.</param>
+    /// <param name="say">A function that returns the current progress message.</param>
+    /// <param name="cancellationToken">A token that is canceled when the client cancels the call.</param>
     public static async Task<CallToolResult> TellAsync(
         RequestContext<CallToolRequestParams> request,
         Task<CallToolResult> call,
@@ -34,7 +34,7 @@ internal static class CallProgress
                 break;
             }
 
-            // Nobody knows how long it takes: what grows is the time, and there is no total.
+            // The duration is unknown, so report the elapsed seconds without a total.
             var value = new ProgressNotificationValue { Progress = (float)seconds, Message = await MessageAsync(say, cancellationToken) };
             await request.Server.NotifyProgressAsync(token, value, cancellationToken: cancellationToken);
         }
@@ -50,7 +50,7 @@ internal static class CallProgress
         }
         catch (HyperspaceException)
         {
-            // The call goes on, and its own answer says what came of it: without that an agent would begin it again.
+            // Ignore the error. The call is still running and returns its own result; failing here would make the agent start the call again.
             return null;
         }
     }

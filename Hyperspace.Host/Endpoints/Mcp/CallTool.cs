@@ -12,8 +12,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// <c>call_tool</c>: runs a tool of the network and pays for it within the run's budget. A call that its client gives up goes on and is paid
-/// once; the same call gets its answer when it is made again.
+/// The <c>call_tool</c> MCP tool, which calls a network tool and pays from the run's budget. If the client cancels, the call continues and is paid once.
+/// Repeating the call then returns its result.
 /// </summary>
 internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, caller)
 {
@@ -21,12 +21,12 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
     private static readonly Tool Definition = Define(
         "call_tool",
-        "Runs a tool that find_tools returned and pays for it within the budget.",
+        "Call a tool from find_tools, paying its price from the budget. Returns the tool's output.",
         """
         {"type":"object","properties":{
-        "tool":{"type":"string"},
-        "arguments":{"type":"object"},
-        "part":{"type":"integer","description":"Of a long answer; 1 unless given."}
+        "tool":{"type":"string","description":"Tool ID (PEER/NAME) or name. Required."},
+        "arguments":{"type":"object","description":"Must match the tool's schema. Required."},
+        "part":{"type":"integer","description":"Part of a long result. Default: 1."}
         },"required":["tool","arguments"]}
         """,
         isReadOnly: false
@@ -49,19 +49,19 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         return await CallAsync(run, toolId, parameters, asked.Part, cancellationToken);
     }
 
-    /// <summary>Calls a tool whose id is known.</summary>
-    /// <param name="run">Whose call it is.</param>
-    /// <param name="toolId">PEER/NAME.</param>
-    /// <param name="parameters">What the tool takes.</param>
-    /// <param name="wanted">Which part of a long answer.</param>
-    /// <param name="cancellationToken">The client gives the call up.</param>
+    /// <summary>Calls a tool by its ID.</summary>
+    /// <param name="run">The run that the call belongs to.</param>
+    /// <param name="toolId">The tool ID, in the form PEER/NAME.</param>
+    /// <param name="parameters">The tool's arguments.</param>
+    /// <param name="wanted">The one-based part of a long result to return.</param>
+    /// <param name="cancellationToken">A token that is canceled when the client cancels the call.</param>
     public async Task<CallToolResult> CallAsync(AgentRun run, string toolId, JsonElement parameters, int wanted, CancellationToken cancellationToken)
     {
         var call = $"{toolId} {parameters.GetRawText()}";
         var known = run.KeyOf(call);
         if (wanted > 1 && known is null)
         {
-            return Failed("There is no such answer to continue: make the call without 'part' first.");
+            return Failed("There is no earlier result to continue. Make the call without 'part' first.");
         }
 
         var key = known ?? Caller.CallId ?? Guid.CreateVersion7().ToString("N");
@@ -77,7 +77,8 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         }
         catch (HyperspaceException e)
         {
-            // Only these say that the key gives no answer any more. After any other refusal the call may have been paid, or may be made with the same key.
+            // Only these errors mean that the key can no longer return a result. After any other error, the call may have been paid or can be retried with the
+            // same key.
             if (e.Code is ErrorCodes.AlreadyServed or ErrorCodes.Conflict or ErrorCodes.SessionEnded)
             {
                 run.ForgetKey(call);
@@ -86,10 +87,10 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             throw Advise(e);
         }
 
-        var parts = AnswerText.Parts(result.Ok ? result.Content : result.Error ?? "The tool failed and does not say why.");
+        var parts = AnswerText.Parts(result.Ok ? result.Content : result.Error ?? "The tool failed without an error message.");
         var part = Math.Clamp(wanted, 1, parts.Count);
 
-        // What was paid and failed may be an answer that was lost on its way: the same call asks for it once more.
+        // A paid failure may be a response that was lost in transit. Keep the key, so that repeating the call requests that response once more.
         var mayBeLost = known is null && !result.Ok && result.Cost > 0;
         if (part == parts.Count && !mayBeLost)
         {
@@ -102,7 +103,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             answer.Content.Add(
                 new TextContentBlock
                 {
-                    Text = $"Part {part} of {parts.Count}. For the next one repeat the call with \"part\": {part + 1}; it is not run or paid again.",
+                    Text = $"Part {part} of {parts.Count}. To get the next part, repeat the call with \"part\": {part + 1}. The tool is not run or paid again.",
                 }
             );
         }
@@ -115,13 +116,16 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         return answer;
     }
 
-    /// <summary>What is being done for a call of a tool. What this peer is busy with is told of its own tools only: others don't wait for it.</summary>
+    /// <summary>
+    /// Returns the progress message for a tool call. This peer's long-running operations are reported only for its local tools, because remote tools do not
+    /// wait for them.
+    /// </summary>
     public static async Task<string> DoingAsync(AgentRun run, string toolId, CancellationToken cancellationToken)
     {
         var peer = await run.Api.CallAsync(new NodeInfo(), cancellationToken);
         return toolId.StartsWith(peer.PeerId + "/", StringComparison.Ordinal) && peer.Underway.Count > 0
             ? Underway.InWords(peer.Underway)
-            : $"'{toolId[(toolId.IndexOf('/', StringComparison.Ordinal) + 1)..]}' is being run.";
+            : $"Running '{toolId[(toolId.IndexOf('/', StringComparison.Ordinal) + 1)..]}'.";
     }
 
     /// <inheritdoc/>
@@ -134,20 +138,20 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var result = await run.Api.CallAsync(new ToolStream(toolId, session, left, parameters), cancellationToken);
         if (!result.Ok)
         {
-            return Failed(result.Error ?? "The stream broke off.");
+            return Failed(result.Error ?? "The stream was interrupted.");
         }
 
         var parts = AnswerText.Parts(result.Content ?? "");
-        return Said(parts.Count == 1 ? parts[0] : $"{parts[0]}\n[cut: a stream's answer has no further parts; ask the tool for less]");
+        return Said(parts.Count == 1 ? parts[0] : $"{parts[0]}\n[truncated: a streamed result has no further parts; request less output from the tool]");
     }
 
-    /// <summary>The tool's id, whether the model gives it or only the tool's name.</summary>
+    /// <summary>Resolves a tool ID or a bare tool name to a tool ID.</summary>
     private static async Task<(string Id, Client.Api.Tool? Tool)> FindAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)
     {
         var named = run.Shown(nameOrId);
         if (named.Count == 0 && !nameOrId.Contains('/', StringComparison.Ordinal))
         {
-            // Shown before the peer was restarted, or known to the model from a playbook.
+            // The model may know the name from a playbook, or from before the peer restarted.
             var found = (await run.Api.CallAsync(new ToolDiscover(nameOrId), cancellationToken)).List!;
             named = [.. found.Where(t => t.Name == nameOrId)];
         }
@@ -156,25 +160,27 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         {
             [var only] => (only.Id, only),
             [] when nameOrId.Contains('/', StringComparison.Ordinal) => (nameOrId, null),
-            [] => throw new HyperspaceException($"There is no tool '{nameOrId}'; call find_tools, and give the text after \"tool:\"."),
+            [] => throw new HyperspaceException($"Tool '{nameOrId}' not found. Call find_tools and pass the ID that follows \"tool:\"."),
             _ => throw new HyperspaceException(
-                $"Several tools are called '{nameOrId}': {string.Join(", ", named.Select(t => $"{t.Id} ({t.Price} {t.Currency})"))}. Give one of these."
+                $"The tool name '{nameOrId}' is ambiguous. Pass one of these IDs: "
+                    + $"{string.Join(", ", named.Select(t => $"{t.Id} ({t.Price} {t.Currency})"))}."
             ),
         };
     }
 
-    /// <summary>What an agent can do about a refusal; the peer's own words are for whoever has its API.</summary>
+    /// <summary>Rewrites an error with a remedy that an MCP agent can follow. The peer's own messages are written for API callers.</summary>
     private static HyperspaceException Advise(HyperspaceException refused) =>
         refused.Code switch
         {
             ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired => new HyperspaceException(
-                "The tool costs something else than was shown, and was not paid. Call find_tools to see its price, then call it again.",
+                "The tool's current price differs from the quoted price. Nothing was paid. "
+                    + "Call find_tools to get the current price, then call the tool again.",
                 refused.Code,
                 refused
             ),
             ErrorCodes.BudgetExceeded => new HyperspaceException(
-                "The tool costs more than is left of this run's budget, and was not paid. "
-                    + "Use a cheaper one, or ask the user: 'hyperspace mcp --budget' sets it.",
+                "The tool's price exceeds this run's remaining budget. Nothing was paid. "
+                    + "Use a cheaper tool, or ask the user to raise the budget with 'hyperspace mcp --budget'.",
                 refused.Code,
                 refused
             ),
@@ -185,11 +191,11 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     {
         try
         {
-            return JsonSerializer.SerializeToElement(StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("It is no object."));
+            return JsonSerializer.SerializeToElement(StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("The value is not an object."));
         }
         catch (JsonException e)
         {
-            throw new HyperspaceException($"'arguments' must be an object, or one in JSON: {e.Message}");
+            throw new HyperspaceException($"'arguments' must be an object, or a string that contains a JSON object: {e.Message}");
         }
     }
 

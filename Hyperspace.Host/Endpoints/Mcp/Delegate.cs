@@ -8,22 +8,22 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// <c>delegate</c>: gives a whole task to another agent. What takes longer than clients wait goes on, and <c>status</c> has its answer; clients of
-/// <see cref="TaskExtension"/> get the task at once.
+/// The <c>delegate</c> MCP tool, which hands a whole task to another agent. A task that outlasts the client's timeout keeps running, and <c>status</c> returns
+/// its result. Clients that support <see cref="TaskExtension"/> receive the task immediately.
 /// </summary>
 internal sealed class Delegate(AgentCaller caller) : AgentTool(Definition, caller)
 {
-    // Clients give a call up after a minute.
+    // Clients time out a call after one minute.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
 
     private static readonly Tool Definition = Define(
         "delegate",
-        "Gives a whole task to another agent; returns its answer, or a task id for status.",
+        "Hand off a whole task to another agent instead of doing it yourself. Returns the result, or after 45 s a task_id for status.",
         """
         {"type":"object","properties":{
-        "task":{"type":"string"},
-        "max_cost":{"type":"number"},
-        "agent":{"type":"string","description":"A task type, as research; whoever fits best unless given."}
+        "task":{"type":"string","description":"Task in plain text. Required."},
+        "max_cost":{"type":"number","description":"In USDC. Default: remaining budget."},
+        "agent":{"type":"string","description":"Task type, e.g. research. Default: best match."}
         },"required":["task"]}
         """,
         isReadOnly: false
@@ -31,8 +31,8 @@ internal sealed class Delegate(AgentCaller caller) : AgentTool(Definition, calle
 
     private string? _taskId;
 
-    /// <summary>Begins the task, and does not wait for it.</summary>
-    /// <returns>The task, with what its client should know besides; no task, and why, when the peer refuses it.</returns>
+    /// <summary>Starts the task without waiting for it to finish.</summary>
+    /// <returns>The task and any additional message for the client. If the peer rejects the task, the task is null and the message is the error.</returns>
     public async Task<(TaskResult? Task, CallToolResult Said)> BeginAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken)
     {
         TaskResult? begun = null;
@@ -65,20 +65,20 @@ internal sealed class Delegate(AgentCaller caller) : AgentTool(Definition, calle
         }
     }
 
-    /// <summary>A task in words.</summary>
+    /// <summary>Converts a task's status and output to a tool result.</summary>
     public static CallToolResult AnswerOf(TaskResult task) =>
         task.Status switch
         {
             "completed" => Said(AnswerText.Parts(TextOf(task.Output))[0]),
-            "working" => Said($"The task {task.TaskId} goes on ({ProgressOf(task)}). Call status with \"task_id\": \"{task.TaskId}\" for its answer."),
-            _ => Failed($"The task was not done: {task.Error ?? "it was called off."}"),
+            "working" => Said($"Task {task.TaskId} is still running ({ProgressOf(task)}). To get the result, call status with \"task_id\": \"{task.TaskId}\"."),
+            _ => Failed($"The task did not complete: {task.Error ?? "it was canceled."}"),
         };
 
     /// <inheritdoc/>
     protected override async Task<string> ProgressAsync(AgentRun run, CancellationToken cancellationToken) =>
-        _taskId is null ? "It looks for an agent." : ProgressOf(await run.Api.CallAsync(new RecursiveGet(_taskId), cancellationToken));
+        _taskId is null ? "Searching for an agent." : ProgressOf(await run.Api.CallAsync(new RecursiveGet(_taskId), cancellationToken));
 
-    private static string ProgressOf(TaskResult task) => task.Steps.FirstOrDefault(s => s.Progress is not null)?.Progress ?? "no word yet";
+    private static string ProgressOf(TaskResult task) => task.Steps.FirstOrDefault(s => s.Progress is not null)?.Progress ?? "no progress reported yet";
 
     private async Task<TaskResult> BeginAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
@@ -97,7 +97,7 @@ internal sealed class Delegate(AgentCaller caller) : AgentTool(Definition, calle
     }
 
     private static string TextOf(JsonElement? output) =>
-        output is not { } json ? "It is done."
+        output is not { } json ? "The task completed without output."
         : json.ValueKind == JsonValueKind.String ? json.GetString()!
         : json.GetRawText();
 

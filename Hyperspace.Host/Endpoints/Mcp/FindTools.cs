@@ -8,12 +8,12 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary><c>find_tools</c>: the tools of the network that fit a task, with what the model needs to call them.</summary>
+/// <summary>The <c>find_tools</c> MCP tool, which returns the network tools that match a task, with the details that a model needs to call them.</summary>
 internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private static readonly Tool Definition = Define(
         "find_tools",
-        "Finds tools on the network for a task. Returns the best few with price and argument schema; run one with call_tool.",
+        "Search the network when you need a tool for a task. Returns each match's ID, price and argument schema for call_tool.",
         """
         {"type":"object","properties":{"task":{"type":"string"},"max_price":{"type":"number"},"limit":{"type":"integer"}},"required":["task"]}
         """,
@@ -29,7 +29,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         run.Task ??= asked.Task;
         if (found.Tools.Count == 0)
         {
-            return Said($"No tool fits. {found.Reason}");
+            return Said($"No matching tools found. {found.Reason}");
         }
 
         var answer = new StringBuilder();

@@ -12,24 +12,26 @@ using ModelContextProtocol.Server;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The peer as an MCP server: <c>/mcp</c>, behind the same guard as the rest of the local API. Stateless, so that clients of every revision go on
-/// after a restart of the peer.
+/// Serves the peer as an MCP server at <c>/mcp</c>, with the same access checks as the rest of the local API. The endpoint is stateless, so that clients of
+/// every protocol revision keep working after the peer restarts.
 /// </summary>
 internal static class McpEndpoint
 {
-    /// <summary>Names the run that a connection's calls belong to.</summary>
+    /// <summary>The header that carries the ID of the run that a connection's calls belong to.</summary>
     public const string RunHeader = "Hyperspace-Run";
 
-    /// <summary>Names a call: one that arrives twice is run and paid once.</summary>
+    /// <summary>The header that carries a call's idempotency key. A call that arrives twice is executed and paid once.</summary>
     public const string CallHeader = "Hyperspace-Call";
 
-    /// <summary>What the run may spend in all, in USDC.</summary>
+    /// <summary>The header that carries the run's total budget, in USDC.</summary>
     public const string BudgetHeader = "Hyperspace-Budget";
 
-    /// <summary>Network tools that are tools of their own: PEER/NAME, or PEER/NAME#FINGERPRINT, separated by commas.</summary>
+    /// <summary>
+    /// The header that lists the network tools to expose as separate MCP tools, as comma-separated PEER/NAME or PEER/NAME#FINGERPRINT values.
+    /// </summary>
     public const string PinHeader = "Hyperspace-Pin";
 
-    /// <summary>The folder that the agent works in, escaped as in a URL: tools that read files read those in it.</summary>
+    /// <summary>The header that carries the agent's URL-encoded working directory. Tools that read files read from this directory.</summary>
     public const string FolderHeader = "Hyperspace-Folder";
 
     private const int MaxPinCharacters = 8192;
@@ -87,7 +89,7 @@ internal static class McpEndpoint
         ];
         foreach (var tool in pinned)
         {
-            // A pin never takes the place of another tool.
+            // A pinned tool never replaces another tool with the same name.
             options.ToolCollection.TryAdd(tool);
         }
 

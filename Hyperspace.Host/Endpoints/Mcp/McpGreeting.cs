@@ -4,25 +4,25 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// What the MCP server says of itself. <c>hyperspace mcp</c> answers with it before the peer is up: clients take a server that is slow to greet for a
-/// broken one. A test holds it against what the peer says.
+/// The MCP server's handshake responses. <c>hyperspace mcp</c> sends them before the peer has started, because clients treat a slow handshake as a broken
+/// server. A test verifies that they match the peer's own responses.
 /// </summary>
 internal static class McpGreeting
 {
-    /// <summary>The newest revision that begins with a handshake.</summary>
+    /// <summary>The latest protocol revision that starts with an <c>initialize</c> handshake.</summary>
     private const string Newest = "2025-11-25";
 
     private const string WithoutHandshake = "2026-07-28";
 
-    /// <summary>How to work with the server, for the model.</summary>
+    /// <summary>The server's usage instructions for the model.</summary>
     public const string Instructions =
-        "Tools, lessons and payments of a peer-to-peer network of agents. For a task: recall what is known about it, find_tools, call_tool, "
-        + "then report_outcome, so that the next run starts from what this one learned.";
+        "Hyperspace gives you tools, lessons and payments from a peer-to-peer network of agents. "
+            + "For each task, call recall, then find_tools and call_tool, and finish with report_outcome so that later runs learn from this one.";
 
     private static readonly string[] Handshakes = ["2024-11-05", "2025-03-26", "2025-06-18", Newest];
 
-    /// <summary>The answer to <c>initialize</c>.</summary>
-    /// <param name="asked">The revision that the client asks for.</param>
+    /// <summary>Creates the response to <c>initialize</c>.</summary>
+    /// <param name="asked">The protocol revision that the client requested.</param>
     public static JsonObject Initialized(string? asked) =>
         new()
         {
@@ -32,7 +32,7 @@ internal static class McpGreeting
             ["instructions"] = Instructions,
         };
 
-    /// <summary>The answer to <c>server/discover</c>, which newer revisions begin with.</summary>
+    /// <summary>Creates the response to <c>server/discover</c>, the first request in newer protocol revisions.</summary>
     public static JsonObject Discovered() =>
         new()
         {

@@ -12,8 +12,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// <c>pay</c>: pays a peer over a channel within the run's budget. A payment whose answer the client did not get is made once: the same call tells
-/// what became of it.
+/// The <c>pay</c> MCP tool, which pays a peer over a channel from the run's budget. If the client misses the result, repeating the call returns the outcome
+/// without paying again.
 /// </summary>
 internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller)
 {
@@ -21,13 +21,13 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
 
     private static readonly Tool Definition = Define(
         "pay",
-        "Pays another peer within the budget. Only when the user asks for a payment.",
+        "Pay a peer from the budget. Use only when the user asks for a payment. Returns the amount paid.",
         """
         {"type":"object","properties":{
-        "to":{"type":"string","description":"Peer id."},
-        "amount":{"type":"number","description":"In USDC."},
-        "reason":{"type":"string"},
-        "unfinished":{"type":"string"}
+        "to":{"type":"string","description":"Peer ID. Required."},
+        "amount":{"type":"number","description":"In USDC. Required."},
+        "reason":{"type":"string","description":"Short memo. Required."},
+        "unfinished":{"type":"string","description":"Retry token from an unconfirmed payment. Default: new payment."}
         },"required":["to","amount","reason"]}
         """,
         isReadOnly: false
@@ -39,16 +39,16 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         var asked = Read<Arguments>(arguments);
         if (asked.Amount <= 0)
         {
-            throw new HyperspaceException("'amount' must be above zero.");
+            throw new HyperspaceException("'amount' must be greater than zero.");
         }
 
-        // Models know a peer by its tools, which are called PEER/NAME.
+        // Models often identify a peer by one of its tool IDs, which have the form PEER/NAME.
         var payee = Peers.Named(asked.To.Split('/')[0], "to");
         var call = $"pay {payee} {asked.Amount} {asked.Reason}";
         ChannelPayment payment;
         try
         {
-            // One that was begun goes on where it was, whatever has become of the budget, the session or the channel since.
+            // Resume a started payment with its original session, channel and key, even if the budget, session or channel has changed since.
             payment = (asked.Unfinished ?? run.KeyOf(call)) is { } unfinished
                 ? await PayAsync(run, asked, call, Payment.Parse(unfinished), cancellationToken)
                 : await BeginAsync(run, payee, asked, call, cancellationToken);
@@ -56,7 +56,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         catch (HyperspaceException e) when (e.Code == ErrorCodes.BudgetExceeded)
         {
             throw new HyperspaceException(
-                "That is more than is left of this run's budget, and was not paid. Ask the user: 'hyperspace mcp --budget' sets it.",
+                "The amount exceeds this run's remaining budget. Nothing was paid. Ask the user to raise the budget with 'hyperspace mcp --budget'.",
                 e.Code,
                 e
             );
@@ -65,8 +65,8 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         if (payment.Outcome != "accepted")
         {
             return Failed(
-                "It is not known yet whether the payment arrived. Call pay again with the same arguments and \"unfinished\": "
-                    + $"\"{run.KeyOf(call) ?? asked.Unfinished}\" to find out: so it is not paid twice."
+                $"The outcome of the payment is not known yet. To check it without paying twice, call pay again with the same arguments and "
+                    + $"\"unfinished\": \"{run.KeyOf(call) ?? asked.Unfinished}\"."
             );
         }
 
@@ -83,7 +83,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         );
         if (channel is null)
         {
-            // No channel is opened for what can't be paid.
+            // Check the budget first, so that no channel is opened for a payment that would be rejected.
             var check = new GuardCheck(session, $"{StepKinds.Payment}:{payee}", asked.Amount);
             if (await run.Api.CallAsync(check, cancellationToken) is { Allowed: false } verdict)
             {
@@ -102,7 +102,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
             return await PayOverAsync(await OpenAsync());
         }
 
-        // One that is open gets a higher deposit.
+        // If a channel is already open, this raises its deposit.
         Task<Channel> OpenAsync() => run.Api.CallAsync(new MicropaymentsChannelOpen(payee, asked.Amount), cancellationToken);
 
         Task<ChannelPayment> PayOverAsync(Channel over) => PayAsync(run, asked, call, new Payment(new(session), new(over.ChannelId!), key), cancellationToken);
@@ -121,7 +121,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         }
         catch (HyperspaceException e) when (e.Code is not (null or ErrorCodes.PaymentPending or ErrorCodes.Timeout or ErrorCodes.Internal))
         {
-            // Refused: nothing was paid, and the next call is another one.
+            // The payment was rejected and nothing was paid, so the next identical call is a new payment.
             run.ForgetKey(call);
             throw;
         }
@@ -129,13 +129,13 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
 
     private sealed record Arguments(string To, decimal Amount, string Reason, string? Unfinished = null);
 
-    /// <summary>Where a payment was begun: repeated there, it is made once.</summary>
+    /// <summary>The session, channel and idempotency key of a started payment. Retrying with the same values never pays twice.</summary>
     private sealed record Payment(SessionId SessionId, ChannelId ChannelId, string Key)
     {
         public static Payment Parse(string text) =>
             text.Split(' ') is [var session, var channel, var key]
                 ? new Payment(new(session), new(channel), key)
-                : throw new HyperspaceException("'unfinished' is not what pay answered; give it whole, or leave it out for a new payment.");
+                : throw new HyperspaceException("Invalid 'unfinished' value. Pass the exact value that pay returned, or omit it to make a new payment.");
 
         public override string ToString() => $"{SessionId} {ChannelId} {Key}";
     }

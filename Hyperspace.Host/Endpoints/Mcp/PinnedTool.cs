@@ -11,8 +11,8 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// A network tool under a name of its own, so that a client's user approves this tool and not everything that <c>call_tool</c> could call. When its
-/// provider changes what it says or takes, it is not called until it was pinned anew: the text was approved, too.
+/// A network tool exposed as a separate MCP tool, so that a user can approve just this tool instead of everything that <c>call_tool</c> can reach. The approval
+/// covers the description and schema. If the provider changes either one, calls are rejected until the tool is pinned again.
 /// </summary>
 internal sealed partial class PinnedTool : AgentTool
 {
@@ -21,21 +21,21 @@ internal sealed partial class PinnedTool : AgentTool
     private readonly Client.Api.Tool _tool;
     private readonly string? _approved;
 
-    /// <param name="tool">The tool, as the network has it now.</param>
-    /// <param name="approved">The <see cref="FingerprintOf"/> of what was approved; null: this.</param>
-    /// <param name="caller">Whose calls these are.</param>
+    /// <param name="tool">The tool's current definition on the network.</param>
+    /// <param name="approved">The approved fingerprint from <see cref="FingerprintOf"/>, or null to accept the current definition.</param>
+    /// <param name="caller">The calling agent.</param>
     public PinnedTool(Client.Api.Tool tool, string? approved, AgentCaller caller)
         : base(DefinitionOf(tool), caller) => (_tool, _approved) = (tool, approved);
 
-    /// <summary>Names what a tool says of itself and takes, in 16 hex digits.</summary>
+    /// <summary>Computes a fingerprint of a tool's description and input schema, as 16 hex digits.</summary>
     public static string FingerprintOf(Client.Api.Tool tool) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{tool.Description}\n{tool.InputSchema?.GetRawText()}")).AsSpan(0, 8));
 
-    /// <summary>What a call costs, in words.</summary>
+    /// <summary>Formats a tool's price for display.</summary>
     public static string PriceOf(Client.Api.Tool tool) =>
         tool.Price == 0 ? "free"
         : tool.PerTokens > 0 ? $"{tool.Price} {tool.Currency} per {tool.PerTokens} tokens"
-        : $"{tool.Price} {tool.Currency} a call";
+        : $"{tool.Price} {tool.Currency} per call";
 
     /// <inheritdoc/>
     protected override Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
@@ -45,8 +45,8 @@ internal sealed partial class PinnedTool : AgentTool
         {
             return Task.FromResult(
                 Failed(
-                    $"'{_tool.Name}' has changed since it was pinned, and was not called. Look at it with find_tools; "
-                        + $"whoever set up this server approves it with --pin {_tool.Id}#{now}"
+                    $"'{_tool.Name}' has changed since it was pinned, so it was not called. Review it with find_tools. "
+                        + $"To approve the change, the user must configure this server with --pin {_tool.Id}#{now}"
                 )
             );
         }

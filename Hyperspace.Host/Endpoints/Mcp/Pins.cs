@@ -4,8 +4,8 @@ using Microsoft.Extensions.Caching.Memory;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Finds the tools that are pinned. What was found is remembered for a while, so that a list of tools never waits for the network twice.</summary>
-/// <param name="api">The peer.</param>
+/// <summary>Resolves pinned tool IDs to tools. Resolved tools are cached, so that listing the tools again does not wait for the network.</summary>
+/// <param name="api">The peer's API.</param>
 internal sealed class Pins(IHyperspaceApi api) : IDisposable
 {
     private const int MaxPins = 32;
@@ -13,10 +13,10 @@ internal sealed class Pins(IHyperspaceApi api) : IDisposable
     private static readonly TimeSpan Fresh = TimeSpan.FromMinutes(5);
     private readonly MemoryCache _known = new(new MemoryCacheOptions { SizeLimit = MaxKnown });
 
-    /// <summary>The pinned tools that can be had.</summary>
-    /// <param name="pins">PEER/NAME, or PEER/NAME#FINGERPRINT of what was approved; separated by commas.</param>
-    /// <param name="caller">Whose calls these are.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <summary>Returns the pinned tools that are currently available.</summary>
+    /// <param name="pins">A comma-separated list of PEER/NAME or PEER/NAME#FINGERPRINT values. The fingerprint identifies the approved definition.</param>
+    /// <param name="caller">The calling agent.</param>
+    /// <param name="cancellationToken">A token that cancels the lookup.</param>
     public async Task<IReadOnlyList<PinnedTool>> FindAsync(string? pins, AgentCaller caller, CancellationToken cancellationToken)
     {
         var found = await Task.WhenAll(

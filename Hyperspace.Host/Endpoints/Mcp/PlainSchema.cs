@@ -4,14 +4,14 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// JSON Schemas that every client's model takes: some refuse union types, and alternatives at the top. What is left out only tells a model less; the
-/// provider checks the arguments by its own schema.
+/// Simplifies JSON Schemas so that every MCP client accepts them. Some clients reject union types and top-level <c>anyOf</c>, <c>oneOf</c> or <c>allOf</c>.
+/// Removing these only gives the model less information, because the provider validates arguments against the original schema.
 /// </summary>
 internal static class PlainSchema
 {
     private static readonly string[] Alternatives = ["anyOf", "oneOf", "allOf"];
 
-    /// <summary>The schema of an object, without what clients refuse.</summary>
+    /// <summary>Returns an object schema without the constructs that clients reject.</summary>
     public static JsonObject Of(JsonElement? schema)
     {
         var plain = schema is { ValueKind: JsonValueKind.Object } given ? JsonObject.Create(given)!.DeepClone().AsObject() : [];
@@ -26,7 +26,7 @@ internal static class PlainSchema
             plain["properties"] = properties = [];
         }
 
-        // "Anything" may be written as true, for which a client refuses the whole list of tools.
+        // JSON Schema allows true as "any value", but a client rejects the whole tool list if a property uses it.
         foreach (var name in properties.Where(property => property.Value is not JsonObject).Select(property => property.Key).ToList())
         {
             properties[name] = new JsonObject();
@@ -47,7 +47,7 @@ internal static class PlainSchema
         }
         else if (node is JsonObject schema)
         {
-            // What may also be null may be left out.
+            // Drop null from a union type. The model can omit the property instead.
             if (schema["type"] is JsonArray types)
             {
                 schema["type"] = types.Select(t => t?.ToString()).FirstOrDefault(t => t != "null") ?? "string";

@@ -6,13 +6,13 @@ using ModelContextProtocol.Server;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>The playbooks of followed task types as MCP prompts: a person picks one, and the agent starts with what is known.</summary>
-/// <param name="api">The peer.</param>
+/// <summary>Exposes the playbooks of followed task types as MCP prompts. A user selects a prompt, and the agent starts with that playbook.</summary>
+/// <param name="api">The peer's API.</param>
 internal sealed class Playbooks(IHyperspaceApi api)
 {
     private const int Most = 100;
 
-    /// <summary>Answers <c>prompts/list</c>.</summary>
+    /// <summary>Handles <c>prompts/list</c>.</summary>
     public async ValueTask<ListPromptsResult> ListAsync(CancellationToken cancellationToken)
     {
         var known = await api.CallAsync(new LearningTaskTypes(Limit: 1000), cancellationToken);
@@ -23,13 +23,13 @@ internal sealed class Playbooks(IHyperspaceApi api)
                 .. known
                     .Where(t => t.Followed)
                     .Take(Most)
-                    .Select(t => new Prompt { Name = t.TaskType, Description = $"What the network has learned about {t.TaskType}." }),
+                    .Select(t => new Prompt { Name = t.TaskType, Description = $"Lessons that the network has learned about {t.TaskType}." }),
             ],
         };
     }
 
-    /// <summary>Answers <c>prompts/get</c>.</summary>
-    /// <exception cref="McpProtocolException">No such task type is followed.</exception>
+    /// <summary>Handles <c>prompts/get</c>.</summary>
+    /// <exception cref="McpProtocolException">The peer does not follow the requested task type.</exception>
     public async ValueTask<GetPromptResult> GetAsync(GetPromptRequestParams request, CancellationToken cancellationToken)
     {
         try
@@ -38,8 +38,8 @@ internal sealed class Playbooks(IHyperspaceApi api)
             var lines = playbook.Bullets.Select(b => $"- {b.Text}");
             var text =
                 playbook.Bullets.Count == 0
-                    ? $"Nothing is known about {request.Name} yet."
-                    : $"What agents have learned about {request.Name}:\n{string.Join('\n', lines)}";
+                    ? $"No lessons have been recorded for {request.Name} yet."
+                    : $"Lessons that agents have learned about {request.Name}:\n{string.Join('\n', lines)}";
             return new GetPromptResult
             {
                 Messages =

@@ -5,14 +5,17 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary><c>remember</c>: keeps a note that <c>recall</c> finds again.</summary>
+/// <summary>The <c>remember</c> MCP tool, which stores a note that <c>recall</c> can find later.</summary>
 internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private static readonly Tool Definition = Define(
         "remember",
-        "Keeps a note for later tasks; recall finds it.",
+        "Save a fact that later tasks will need; recall finds it. Returns a confirmation.",
         """
-        {"type":"object","properties":{"note":{"type":"string"},"shared":{"type":"boolean","description":"Everybody may read it."}},"required":["note"]}
+        {"type":"object","properties":{
+        "note":{"type":"string","description":"Plain text. Required."},
+        "shared":{"type":"boolean","description":"Make it public. Default: false."}
+        },"required":["note"]}
         """,
         isReadOnly: false
     );
@@ -22,7 +25,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     {
         var asked = Read<Arguments>(arguments);
         var stored = await run.Api.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement(asked.Note), run.Id, asked.Shared), cancellationToken);
-        return Said($"Kept {(asked.Shared ? "for everybody" : "for this user's agents")}, on {stored.Copies} {(stored.Copies == 1 ? "peer" : "peers")}.");
+        return Said($"Stored a {(asked.Shared ? "public note" : "private note for this user's agents")} on {stored.Copies} "
+            + $"{(stored.Copies == 1 ? "peer" : "peers")}.");
     }
 
     private sealed record Arguments(string Note, bool Shared = false);

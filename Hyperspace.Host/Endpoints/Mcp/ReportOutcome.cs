@@ -8,20 +8,22 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary><c>report_outcome</c>: records the task's run with its calls, and what was learnt; both reach the network without their secrets.</summary>
+/// <summary>
+/// The <c>report_outcome</c> MCP tool, which records the task's run, tool calls and lessons. Secrets are redacted before the data is shared with the network.
+/// </summary>
 internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const int MaxSteps = 256;
 
     private static readonly Tool Definition = Define(
         "report_outcome",
-        "Shares how the task went with other agents, so that the next run starts from it. "
-            + "What was called is added by itself, except what came from local files.",
+        "Call after a task to share its outcome so that other agents learn from it. Your tool calls are included, except data from local files. "
+            + "Returns what was recorded.",
         """
         {"type":"object","properties":{
-        "task_type":{"type":"string","description":"As web-research."},
-        "score":{"type":"number","description":"0 to 1."},
-        "lessons":{"type":"array","items":{"type":"string"}}
+        "task_type":{"type":"string","description":"E.g. web-research. Required."},
+        "score":{"type":"number","description":"0 (failure) to 1 (success). Required."},
+        "lessons":{"type":"array","items":{"type":"string"},"description":"One sentence each. Default: none."}
         },"required":["task_type","score"]}
         """,
         isReadOnly: false
@@ -39,7 +41,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             .ToList();
         if (steps.Count == 0 && lessons.Count == 0)
         {
-            return Failed("There is nothing to keep: no tool was called for this task. Give 'lessons': what the next run should know, a sentence each.");
+            return Failed("Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, one sentence each.");
         }
 
         var said = new List<string>();
@@ -65,10 +67,10 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             said.Add($"{lessons.Count} lesson{(lessons.Count == 1 ? "" : "s")}");
         }
 
-        // What others learn of such tasks reaches this peer from now on.
+        // Follow the task type, so that this peer receives other peers' runs and lessons from now on.
         await run.Api.CallAsync(new LearningFollow(outcome.TaskType), cancellationToken);
         await run.EndTaskAsync(cancellationToken);
-        return Said($"Kept for '{outcome.TaskType}', here and for others: {string.Join(" and ", said)}.");
+        return Said($"Recorded and shared {string.Join(" and ", said)} for '{outcome.TaskType}'.");
     }
 
     private static RunStep Of(TraceStep step) =>

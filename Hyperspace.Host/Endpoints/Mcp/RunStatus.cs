@@ -7,12 +7,12 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary><c>status</c>: what the run may still spend, and what was called for the task; or how a delegated task goes.</summary>
+/// <summary>The <c>status</c> MCP tool, which returns the run's remaining budget and the current task's calls, or the status of a delegated task.</summary>
 internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private static readonly Tool Definition = Define(
         "status",
-        "Budget left, and what was called and spent for this task; or the answer of a delegated one.",
+        "Check spending or a delegated task. Returns the remaining budget and this task's calls and costs, or with task_id that task's progress or result.",
         """{"type":"object","properties":{"task_id":{"type":"string"}}}""",
         isReadOnly: true
     );

@@ -7,15 +7,15 @@ using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Sessions with their traces as MCP resources: what was called, what it gave and what it cost.</summary>
-/// <param name="caller">Whose run's session is listed.</param>
-/// <param name="api">The peer.</param>
+/// <summary>Exposes sessions and their traces as MCP resources. A trace lists each call with its result and cost.</summary>
+/// <param name="caller">The calling agent, whose current session is listed.</param>
+/// <param name="api">The peer's API.</param>
 internal sealed class SessionTraces(AgentCaller caller, IHyperspaceApi api)
 {
     private const string Prefix = "hyperspace://session/";
     private const string Json = "application/json";
 
-    /// <summary>Answers <c>resources/list</c>: the session of the task that is under way.</summary>
+    /// <summary>Handles <c>resources/list</c> by returning the session of the current task.</summary>
     public async ValueTask<ListResourcesResult> ListAsync(CancellationToken cancellationToken)
     {
         if (caller.RunId is not { } id)
@@ -38,7 +38,7 @@ internal sealed class SessionTraces(AgentCaller caller, IHyperspaceApi api)
         };
     }
 
-    /// <summary>Answers <c>resources/templates/list</c>.</summary>
+    /// <summary>Handles <c>resources/templates/list</c>.</summary>
     public static ListResourceTemplatesResult Templates() =>
         new()
         {
@@ -53,15 +53,15 @@ internal sealed class SessionTraces(AgentCaller caller, IHyperspaceApi api)
             ],
         };
 
-    /// <summary>Answers <c>resources/read</c>.</summary>
-    /// <exception cref="McpProtocolException">There is no such session.</exception>
+    /// <summary>Handles <c>resources/read</c>.</summary>
+    /// <exception cref="McpProtocolException">The session does not exist.</exception>
     public async ValueTask<ReadResourceResult> ReadAsync(string uri, CancellationToken cancellationToken)
     {
         try
         {
             var session = uri.StartsWith(Prefix, StringComparison.Ordinal)
                 ? await api.CallAsync(new StateGet(uri[Prefix.Length..]), cancellationToken)
-                : throw new HyperspaceException($"There is no resource '{uri}'; sessions are at {Prefix}ID.");
+                : throw new HyperspaceException($"Resource '{uri}' not found. Session URIs have the form {Prefix}ID.");
             return new ReadResourceResult
             {
                 Contents =
@@ -77,7 +77,7 @@ internal sealed class SessionTraces(AgentCaller caller, IHyperspaceApi api)
         }
         catch (HyperspaceException e)
         {
-            // SEP-2164: the code is that of any wrong parameter, and the URI in the data tells which one there is no resource for.
+            // SEP-2164: a missing resource uses the generic invalid-params code, with the URI in the error data.
             var missing = e.Code is null or ErrorCodes.SessionNotFound or ErrorCodes.InvalidParams;
             throw new McpProtocolException(e.Message, missing ? McpErrorCode.InvalidParams : McpErrorCode.InternalError) { Data = { ["uri"] = uri } };
         }

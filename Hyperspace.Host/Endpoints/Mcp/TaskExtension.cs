@@ -9,22 +9,22 @@ using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
 
-// The SDK's places for extensions may change with its next version.
+// The SDK's extension points are experimental and may change in its next version.
 #pragma warning disable MCPEXP002
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The Tasks extension of MCP (SEP-2663). A client that takes tasks is given the one that <c>delegate</c> begins, and asks how it goes; all others get the
-/// answer as before. They are this peer's tasks, whichever way they came, so that nothing is kept here.
+/// Implements the MCP Tasks extension (SEP-2663). A client that supports tasks receives the task that <c>delegate</c> starts and polls its status. Other
+/// clients receive a regular tool result. MCP tasks map directly to the peer's tasks, however they were started, so this type stores no state.
 /// </summary>
-/// <param name="api">The peer, which starts after the server that this is added to.</param>
+/// <param name="api">The peer's API. It is resolved lazily, because the peer starts after the MCP server.</param>
 internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
 {
-    /// <summary>Names the extension among the capabilities.</summary>
+    /// <summary>The extension's identifier in the MCP capabilities.</summary>
     public const string Id = "io.modelcontextprotocol/tasks";
 
-    // The first revision that has extensions; revisions are dates.
+    // The first protocol revision that supports extensions. Revisions are dates, so they sort as strings.
     private const string FirstRevision = "2026-07-28";
     private const int PollMs = 1000;
 
@@ -36,7 +36,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
                 TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
             }.GetTypeInfo(typeof(McpTask));
 
-    /// <summary>Adds it to a server.</summary>
+    /// <summary>Adds the extension to an MCP server.</summary>
     public void AddTo(McpServerOptions options)
     {
         options.Capabilities ??= new ServerCapabilities();
@@ -55,7 +55,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
                 await api.Value.CallAsync(new RecursiveCancel(id), cancellationToken);
                 return null;
             }),
-            // No task here asks its client anything, and answers to what was not asked are passed over.
+            // These tasks never request input from the client, so unsolicited input responses are ignored.
             Serve("tasks/update", async (id, cancellationToken) =>
             {
                 await api.Value.CallAsync(new RecursiveGet(id), cancellationToken);
@@ -74,11 +74,11 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
                 if (!TakesTasks(request.JsonRpcRequest))
                 {
                     var needed = new ClientCapabilities { Extensions = new Dictionary<string, object>(StringComparer.Ordinal) { [Id] = new JsonObject() } };
-                    throw new MissingRequiredClientCapabilityException(needed, $"{method} is for clients that have the capability {Id}.");
+                    throw new MissingRequiredClientCapabilityException(needed, $"{method} requires the client capability {Id}.");
                 }
 
                 var id = (request.Params?["taskId"] as JsonValue)?.ToString()
-                    ?? throw new McpProtocolException("'taskId' is missing.", McpErrorCode.InvalidParams);
+                    ?? throw new McpProtocolException("'taskId' is required.", McpErrorCode.InvalidParams);
                 try
                 {
                     return await answer(id, cancellationToken) is { } task
@@ -116,7 +116,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
             _ => new McpTask(task, "completed") { Result = ResultOf(task) },
         };
 
-    // A task that was not done is completed, too, with an answer that says why: the status "failed" is for errors of JSON-RPC.
+    // A failed task is also reported as "completed", with an error result. The status "failed" is reserved for JSON-RPC errors.
     private static JsonElement ResultOf(TaskResult task)
     {
         var answer = Delegate.AnswerOf(task);
@@ -124,7 +124,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
         return JsonSerializer.SerializeToElement(answer, McpJsonUtilities.DefaultOptions);
     }
 
-    /// <summary>A task as clients of the extension read it.</summary>
+    /// <summary>The wire representation of a task in the Tasks extension.</summary>
     private sealed class McpTask : Result
     {
         public McpTask(TaskResult task, string status)
@@ -143,7 +143,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
 
         public DateTime LastUpdatedAt { get; }
 
-        /// <summary>Null: as long as the peer remembers the task.</summary>
+        /// <summary>The task's time to live. Always null, which means that the task is available for as long as the peer retains it.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
         public long? TtlMs => null;
 
