@@ -7,12 +7,12 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>The actors of a task type that hold memory, and exist while it is active. They are started and stopped together.</summary>
+/// <summary>The memory-intensive child actors of a task type, which exist only while the task type is active. They are started and stopped together.</summary>
 internal sealed class ActiveParts
 {
     private int _running = 4;
 
-    /// <summary>Starts them, watched, as children of the actor whose context it is.</summary>
+    /// <summary>Starts the actors as children of the actor that owns <paramref name="context"/>, and watches them.</summary>
     public ActiveParts(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
     {
         Runs = context.Watch(context.ActorOf(ActorProps.Of(() => new TrajectoryActor(taskType, services.Trajectories, services.Trust, registry)), "runs"));
@@ -23,25 +23,25 @@ internal sealed class ActiveParts
         Contexts = context.Watch(context.ActorOf(ActorProps.Of(() => new ContextActor(taskType, services, runs, playbook)), "contexts"));
     }
 
-    /// <summary>The working set of runs.</summary>
+    /// <summary>The actor that holds the working set of runs.</summary>
     public IActorRef Runs { get; }
 
-    /// <summary>Reflects on this peer's runs.</summary>
+    /// <summary>The actor that reflects on this peer's runs.</summary>
     public IActorRef Reflector { get; }
 
-    /// <summary>The playbook.</summary>
+    /// <summary>The actor that maintains the playbook.</summary>
     public IActorRef Playbook { get; }
 
-    /// <summary>What was handed out, and what came of it.</summary>
+    /// <summary>The actor that issues contexts and tracks their outcomes.</summary>
     public IActorRef Contexts { get; }
 
-    /// <summary>Whether they are stopping.</summary>
+    /// <summary>Whether the child actors are stopping.</summary>
     public bool IsStopping { get; private set; }
 
-    /// <summary>The actor that journals envelopes of a type other than runs.</summary>
+    /// <summary>Returns the actor that persists envelopes of the given type. Not used for runs.</summary>
     public IActorRef RecipientOf(string envelopeType) => envelopeType == Contracts.EnvelopeTypes.ExemplarCredits ? Contexts : Playbook;
 
-    /// <summary>Stops them one after the other: each finishes its work and passes it on to the next one.</summary>
+    /// <summary>Stops the child actors in sequence, so that each can finish its work and pass the results to the next.</summary>
     public void Stop()
     {
         if (!IsStopping)
@@ -51,10 +51,10 @@ internal sealed class ActiveParts
         }
     }
 
-    /// <summary>A child has ended. True when it was one of these and the last of them.</summary>
+    /// <summary>Handles the termination of a child and stops the next child in the sequence. Returns true when all of the children have stopped.</summary>
     public bool OnStopped(IActorRef child)
     {
-        // A run's context is credited, then the run is reflected on, and the result goes into the playbook.
+        // The order follows the data flow: a run's context is credited, the run is reflected on, and the result is added to the playbook.
         var next =
             child.Equals(Runs) ? Contexts
             : child.Equals(Contexts) ? Reflector

@@ -9,13 +9,15 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Remembers which task types this peer follows, and keeps their entities started (an entity, a single one).</summary>
+/// <summary>A singleton entity that persists the task types that this peer follows and keeps their entities running.</summary>
 internal sealed class FollowedTaskTypesActor : JournaledActor
 {
-    /// <summary>Most task types that a peer follows: each one costs a topic, and a little memory while it is passivated.</summary>
+    /// <summary>
+    /// The maximum number of task types that a peer can follow. Each task type needs a topic subscription and a small amount of memory, even while passivated.
+    /// </summary>
     public const int MaxTaskTypes = 1_024;
 
-    /// <summary>The entity's id.</summary>
+    /// <summary>The id of the singleton entity.</summary>
     public const string EntityId = "all";
 
     private readonly SortedSet<string> _followed = new(StringComparer.Ordinal);
@@ -43,7 +45,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
 
     protected override object Unwritten =>
         new FollowMessages.Refused(
-            new Refusal(ErrorCodes.JournalFailed, "The task type could not be journalled; check the disk, or the database, and try again.")
+            new Refusal(ErrorCodes.JournalFailed, "Failed to persist the followed task type. Check the disk or the database, then try again.")
         );
 
     private void OnRemember(FollowMessages.Remember command)
@@ -56,7 +58,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         {
             Sender.Tell(
                 new FollowMessages.Refused(
-                    new Refusal(ErrorCodes.TooLarge, $"This peer follows {MaxTaskTypes} task types already, which is the most; use one of them.")
+                    new Refusal(ErrorCodes.TooLarge, $"This peer already follows the maximum of {MaxTaskTypes} task types. Use one of the existing task types.")
                 )
             );
         }

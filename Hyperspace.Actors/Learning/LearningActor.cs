@@ -9,14 +9,14 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Routes messages to task types, after it has validated the task type, which becomes an entity's name and a topic. Keeps followed task types
-/// started, resumes runs that a crash left unfinished, and reports connected peers to them.
+/// Routes messages to task type entities. The task type is validated first, because it is used as an entity name and a topic name. This actor also keeps
+/// followed task types running, notifies them of newly connected peers, and resumes runs that a crash left unfinished.
 /// </summary>
 internal sealed class LearningActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan StartInterval = TimeSpan.FromMinutes(1);
 
-    // By then a cluster's sharding is initialised: a message that waits for it when the peer stops early would cause a warning.
+    // Gives cluster sharding time to initialize. A message that is still buffered by sharding when the peer stops early would log a warning.
     private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(3);
 
     private readonly IActorRef _followed;
@@ -51,14 +51,15 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
                 taskTypes.Tell(new TaskTypeMessages.ResumeRuns(taskType));
             }
         });
-        Receive<Status.Failure>(failed => _log.Error(failed.Cause, "The unfinished runs could not be read; they are resumed when their task types are used."));
+        Receive<Status.Failure>(failed => _log.Error(failed.Cause, "Failed to read the unfinished runs. They will be resumed when their task types are next used."));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
-        // Repeated: an entity whose journal failed, or whose process is gone, would not receive gossip until its next message.
+        // Repeat periodically. Otherwise an entity that stopped after a journal failure or the loss of its process would receive no gossip until its next
+        // message.
         Timers.StartPeriodicTimer(nameof(FollowMessages.StartAll), new FollowMessages.StartAll(), StartDelay, StartInterval);
         Timers.StartSingleTimer(nameof(FindUnfinished), FindUnfinished.Instance, StartDelay);
         _observation = _network.Observe(new Observer(_followed));
@@ -79,7 +80,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
 
         public void PeerDisconnected(PeerId peer)
         {
-            // Nothing is kept per peer.
+            // There is no per-peer state to remove.
         }
     }
 }

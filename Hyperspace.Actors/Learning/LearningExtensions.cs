@@ -20,18 +20,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Wires trajectories and playbooks into a peer.</summary>
+/// <summary>Extension methods that add trajectories and playbooks to a peer.</summary>
 public static class LearningExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Learning"/> and serves <c>trajectories.sync</c> and <c>trajectories.body</c>. Call it after the engine and after
-    /// <see cref="ActorKeys.Gossip"/> is registered. Needs <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/>, <see cref="PeerOptions"/>, <see cref="IRpc"/> and <see cref="ISwitch"/> among the services. Set
+    /// Registers <see cref="ActorKeys.Learning"/> and the handlers for <c>trajectories.sync</c> and <c>trajectories.body</c>. Call this method after the engine
+    /// is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
+    /// <see cref="TimeProvider"/>, <see cref="PeerOptions"/>, <see cref="IRpc"/> and <see cref="ISwitch"/>. Also register
     /// <see cref="TrajectoryTopicValidator"/> on the mesh for <see cref="Topics.TrajectoriesPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
     {
-        // Created with the first region; LearningActor reads unfinished runs from it.
+        // Created together with the first shard region. LearningActor reads unfinished runs from this store.
         ExperienceStore? store = null;
         return builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
@@ -114,9 +114,9 @@ public static class LearningExtensions
         return reflector;
     }
 
-    /// <summary>Key of the region of task types.</summary>
+    /// <summary>The actor registry key of the shard region for task types.</summary>
     internal sealed class TaskTypes;
 
-    /// <summary>Key of the region of the list of followed task types.</summary>
+    /// <summary>The actor registry key of the shard region for the list of followed task types.</summary>
     internal sealed class FollowedTaskTypes;
 }

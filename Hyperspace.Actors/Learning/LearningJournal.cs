@@ -6,10 +6,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>What this folder writes into <see cref="Journals.Default"/>.</summary>
+/// <summary>The serialization of the events and snapshots that the learning actors write to <see cref="Journals.Default"/>.</summary>
 internal static class LearningJournal
 {
-    /// <summary>The protobuf messages are the events themselves.</summary>
+    /// <summary>The journal format. The protobuf messages serve directly as events, so no conversion is needed.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<EnvelopeKept, EnvelopeKept>("envelope-kept:1", e => e, e => e)
@@ -21,14 +21,14 @@ internal static class LearningJournal
             .Map<TaskTypeRemembered, TaskTypeRemembered>("task-type-remembered:1", e => e, e => e);
 
     /// <summary>
-    /// Opens an envelope that was verified before it was journalled, as of the moment it was signed: time has passed since, and clocks may
-    /// have been set.
+    /// Opens an envelope that was verified before it was persisted. The envelope is validated as of its signing time, because time has passed since then and
+    /// the clock may have been adjusted.
     /// </summary>
-    /// <exception cref="InvalidDataException">It does not verify: the journal is damaged.</exception>
+    /// <exception cref="InvalidDataException">The envelope fails verification, which means that the journal is corrupt.</exception>
     public static SignedEnvelope Open(ByteString stored)
     {
         var signedAt = DateTimeOffset.FromUnixTimeMilliseconds((long)Envelope.Parser.ParseFrom(stored).WallMs);
         return SignedEnvelope.Open(stored.Memory, signedAt, out var reason)
-            ?? throw new InvalidDataException($"The journal holds an envelope that does not verify ({reason}); restore the data directory from a copy.");
+            ?? throw new InvalidDataException($"The journal contains an envelope that fails verification ({reason}). Restore the data directory from a backup.");
     }
 }

@@ -6,13 +6,13 @@ using Hyperspace.Actors.Reputation;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>What a task type's actor needs from outside.</summary>
-/// <param name="Trajectories">What its runs need.</param>
-/// <param name="Options">How the peer learns.</param>
-/// <param name="Reflector">Turns runs into bullets.</param>
-/// <param name="RunReflector">Reflects on this peer's runs.</param>
+/// <summary>The dependencies of a task type's actor.</summary>
+/// <param name="Trajectories">The dependencies of the actors that store and exchange runs.</param>
+/// <param name="Options">The peer's learning options.</param>
+/// <param name="Reflector">The reflector that derives bullets from the set of stored runs.</param>
+/// <param name="RunReflector">The reflector for this peer's individual runs.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
-/// <param name="Trust">The weights of authors; null: all the same.</param>
+/// <param name="Trust">The source of author weights, or null to weight all authors equally.</param>
 internal sealed record LearningServices(
     TrajectoryServices Trajectories,
     LearningOptions Options,

@@ -2,15 +2,15 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>A memory budget with least-recently-used eviction. Immutable.</summary>
-/// <typeparam name="TOwner">Who holds memory.</typeparam>
+/// <summary>An immutable memory budget with least-recently-used (LRU) eviction.</summary>
+/// <typeparam name="TOwner">The type that identifies an owner of memory.</typeparam>
 internal sealed class MemoryBudget<TOwner>
     where TOwner : notnull
 {
     private readonly long _limit;
     private readonly ImmutableDictionary<TOwner, Held> _held;
 
-    // Owners that are not being evicted, the least recently used first.
+    // The owners that are not being evicted, least recently used first.
     private readonly ImmutableSortedDictionary<long, TOwner> _byUse;
     private readonly long _uses;
 
@@ -23,21 +23,23 @@ internal sealed class MemoryBudget<TOwner>
         Bytes = bytes;
     }
 
-    // Use: the key in _byUse; null while it is being evicted.
+    // Use is the owner's key in _lruOrder, or null while the owner is being evicted.
     private sealed record Held(long Bytes, long? Use);
 
-    /// <summary>Bytes of owners that are not being evicted.</summary>
+    /// <summary>The total bytes held by owners that are not being evicted.</summary>
     public long Bytes { get; }
 
-    /// <summary>How many hold memory, including those that are being evicted.</summary>
+    /// <summary>The number of owners that hold memory, including owners that are being evicted.</summary>
     public int Count => _held.Count;
 
-    /// <summary>An empty budget.</summary>
-    /// <param name="limit">Most bytes of all together; one alone may have more.</param>
+    /// <summary>Creates an empty budget.</summary>
+    /// <param name="limit">The maximum total size in bytes. A single owner may exceed the limit if it is the only owner.</param>
     public static MemoryBudget<TOwner> Empty(long limit) =>
         new(limit, ImmutableDictionary<TOwner, Held>.Empty, ImmutableSortedDictionary<long, TOwner>.Empty, 0, 0);
 
-    /// <summary>The state once <paramref name="owner"/>, which holds so much now, was used; and the owners to evict for it.</summary>
+    /// <summary>
+    /// Marks <paramref name="owner"/> as most recently used and updates its size. Returns the new state and the owners to evict to stay within the limit.
+    /// </summary>
     public (MemoryBudget<TOwner> State, IReadOnlyList<TOwner> Evict) Use(TOwner owner, long bytes)
     {
         var without = Free(owner);
@@ -55,7 +57,7 @@ internal sealed class MemoryBudget<TOwner>
         return (new MemoryBudget<TOwner>(_limit, held, byUse, _uses + 1, total), evicted);
     }
 
-    /// <summary>The state once <paramref name="owner"/> holds nothing any more.</summary>
+    /// <summary>Returns the state after <paramref name="owner"/> has released all of its memory.</summary>
     public MemoryBudget<TOwner> Free(TOwner owner) =>
         !_held.TryGetValue(owner, out var known)
             ? this

@@ -4,8 +4,8 @@ using Hyperspace.Actors.Engine;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Bounds the memory of all active task types of a process (see <see cref="MemoryBudget{TOwner}"/>). They report how much they hold; the least
-/// recently used one is evicted.
+/// Limits the total memory of the active task types in a process (see <see cref="MemoryBudget{TOwner}"/>). Task types report their memory usage, and the least
+/// recently used task type is evicted when the limit is exceeded.
 /// </summary>
 internal sealed class MemoryBudgetActor : HandlerActor
 {
@@ -33,16 +33,16 @@ internal sealed class MemoryBudgetActor : HandlerActor
         _sets = _sets.Free(owner);
     }
 
-    /// <summary>The sender was used, and holds so many bytes.</summary>
+    /// <summary>Reports that the sender was just used, and how many bytes it holds.</summary>
     public sealed record Used(long Bytes);
 
-    /// <summary>The sender holds nothing any more.</summary>
+    /// <summary>Reports that the sender has released all of its memory.</summary>
     public sealed record Freed;
 
-    /// <summary>To an owner: free the memory. One that cannot reports <see cref="Used"/>.</summary>
+    /// <summary>Instructs an owner to release its memory. An owner that cannot comply replies with <see cref="Used"/>.</summary>
     public sealed class Evict
     {
-        /// <summary>The only one.</summary>
+        /// <summary>The singleton instance.</summary>
         public static Evict Instance { get; } = new();
 
         private Evict() { }

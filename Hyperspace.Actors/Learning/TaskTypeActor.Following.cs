@@ -8,12 +8,12 @@ using Hyperspace.Contracts.Transport;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Following: the subscription, gossip, and the first contexts, which wait for the neighbours' runs.</summary>
+/// <summary>Handles the topic subscription, gossip, and the first context requests, which wait for the initial sync of runs from neighbors.</summary>
 internal sealed partial class TaskTypeActor
 {
     private const int MaxWaiting = 64;
 
-    /// <summary>How long the first context of a newly followed task type waits for the neighbours' runs.</summary>
+    /// <summary>The maximum time that the first context request of a newly followed task type waits for runs from neighbors.</summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(4);
 
     private readonly List<IActorRef> _followers = [];
@@ -37,7 +37,7 @@ internal sealed partial class TaskTypeActor
         });
         Receive<FollowMessages.Refused>(refused =>
         {
-            _log.Warning("{0} is not followed: {1}", _taskType, refused.Refusal.Message);
+            _log.Warning("Failed to follow task type {0}: {1}", _taskType, refused.Refusal.Message);
             _followers.ForEach(follower => follower.Tell(refused.Refusal));
             _followers.Clear();
             AnswerContexts();
@@ -63,8 +63,8 @@ internal sealed partial class TaskTypeActor
     }
 
     /// <summary>
-    /// An entity may restart at any time (in another process, after a failed disk): the list of followed task types knows whether it has to
-    /// subscribe.
+    /// Queries the list of followed task types to find out whether to subscribe. This is needed because an entity can restart at any time, for example in
+    /// another process or after a disk failure.
     /// </summary>
     private void RequestFollowStatus()
     {
@@ -89,7 +89,7 @@ internal sealed partial class TaskTypeActor
         Receive<GossipSubscribed>(_ => { });
         Receive<Refusal>(refusal =>
             _log.Warning(
-                refusal.Code == ErrorCodes.JournalFailed ? "A part of {0} could not write: {1}" : "Gossip refused a message on {0}: {1}",
+                refusal.Code == ErrorCodes.JournalFailed ? "Journal write failed in a child actor of {0}: {1}" : "Gossip rejected a message on {0}: {1}",
                 _topic,
                 refusal.Message
             )
@@ -101,12 +101,12 @@ internal sealed partial class TaskTypeActor
         var now = _services.Trajectories.Time.GetUtcNow();
         if (message.Topic != _topic || TrajectoryTopicValidator.Topic.RecordOf(message, now) is not { } envelope)
         {
-            // The topic's validator rejects these, and lowers the forwarder's score.
-            _log.Debug("Dropped a message of {0} on {1}.", message.From, message.Topic);
+            // The topic validator normally rejects such messages and lowers the forwarder's score.
+            _log.Debug("Dropped an invalid message from {0} on {1}.", message.From, message.Topic);
             return;
         }
 
-        // Messages over the limit are not lost: anti-entropy fetches them later.
+        // Messages over the rate limit are not lost, because anti-entropy fetches them later.
         if (_rate.Allows(envelope.Author.ToString(), now))
         {
             if (envelope.Type == EnvelopeTypes.Trajectory)
@@ -128,7 +128,7 @@ internal sealed partial class TaskTypeActor
         }
         else if (_followers.Count >= MaxWaiting)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many callers wait for this task type to be followed; try again in a moment."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many requests to follow this task type are pending. Try again shortly."));
         }
         else
         {

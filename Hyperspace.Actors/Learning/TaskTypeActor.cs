@@ -12,19 +12,19 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// One task type (an entity): routes messages to its runs, playbook and contexts, and subscribes to its topic. It has no data itself. The exchange with
-/// other peers (<see cref="TrajectoryExchangeActor"/>) always runs; the parts that hold memory (<see cref="ActiveParts"/>) are started by the first
-/// request, and stopped when other task types need the memory (ADR-0026).
+/// The entity for one task type. It routes messages to the task type's runs, playbook and contexts, subscribes to its topic, and stores no data itself. The
+/// <see cref="TrajectoryExchangeActor"/> always runs. The memory-intensive children (<see cref="ActiveParts"/>) start with the first request and stop when
+/// other task types need the memory (ADR-0026).
 /// </summary>
 internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithStash
 {
-    // Four actors, two of them persistent, with little in them.
+    // The memory of four nearly empty actors, two of which are persistent.
     private const long FixedBytes = 64 * 1024;
 
-    // An envelope is in memory with its records, which are indexed by author and by subject.
+    // The ratio of an envelope's memory use to its size. The envelope's records are also held in memory, indexed by author and by subject.
     private const long TimesInMemory = 4;
 
-    private static readonly Refusal PartFailed = new(ErrorCodes.JournalFailed, "The task type restarts after a failure; try again in a moment.");
+    private static readonly Refusal PartFailed = new(ErrorCodes.JournalFailed, "The task type is restarting after a failure. Try again shortly.");
     private static readonly TimeSpan IdleTime = TimeSpan.FromMinutes(2);
 
     private readonly string _taskType;
@@ -72,11 +72,11 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         RequestFollowStatus();
     }
 
-    // A child that fails is not restarted alone: it would miss earlier messages of the others.
+    // A failed child is not restarted on its own, because it would lack the messages that its siblings sent earlier.
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(exception =>
         {
-            _log.Error(exception, "An actor of the task type {0} failed; the task type restarts with its next message.", _taskType);
+            _log.Error(exception, "A child actor of task type {0} failed. The task type will restart with its next message.", _taskType);
             return Directive.Stop;
         });
 
@@ -90,7 +90,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         });
     }
 
-    /// <summary>Requests are stashed until the runs are loaded and the playbook has ingested the deferred envelopes.</summary>
+    /// <summary>Stashes requests until the runs are loaded and the playbook has ingested the deferred envelopes.</summary>
     private void InTransition()
     {
         InEveryState();
@@ -108,7 +108,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         Receive<TrajectoryCommands.GetContext>(OnGetContext);
     }
 
-    /// <summary>Messages that need no active parts, or are from them.</summary>
+    /// <summary>Registers the handlers that apply in every state: messages that do not need the active children, and messages from those children.</summary>
     private void InEveryState()
     {
         Receive<TrajectoryCommands.Preview>(preview =>
@@ -180,7 +180,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     {
         if (_deferredDelivered && _footprint > 0 && !_parts!.IsStopping)
         {
-            // Reported first, so that it is not evicted before the request that activated it is answered.
+            // Report usage first, so that the task type is not evicted before it answers the request that activated it.
             ReportMemory(used: true);
             Become(WhenActive);
             Stash.UnstashAll();
@@ -199,7 +199,9 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         }
     }
 
-    /// <summary>Envelopes other than runs are journalled by the active parts; while passivated the exchange keeps them.</summary>
+    /// <summary>
+    /// Passes received envelopes other than runs to the child that persists them. While the task type is passivated, the exchange actor buffers them instead.
+    /// </summary>
     private void Ingest(TrajectoryMessages.ReceivedEnvelopes received)
     {
         if (_parts is { IsStopping: false })
@@ -239,7 +241,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
                 return;
             }
 
-            // Duplicate eviction request, or contexts wait for neighbours: stay active.
+            // Stay active if this is a duplicate eviction request or if context requests are waiting for neighbors.
             if (_reportedBytes == 0 || _contexts.Count > 0)
             {
                 ReportMemory(used: true);
@@ -288,7 +290,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         (_footprint, _sharedBytes, _reportedBytes) = (0, 0, 0);
         if (_stopping)
         {
-            // Messages that arrived during passivation are for the next incarnation.
+            // Return the messages that arrived during passivation to the shard, for delivery to the next incarnation.
             foreach (var question in Stash.ClearStash())
             {
                 Context.Parent.Tell(question.Message, question.Sender);
@@ -309,7 +311,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         }
     }
 
-    /// <summary>Received records are not a use: a task type without requests is evicted first.</summary>
+    /// <summary>Reports memory usage to the memory budget. Receiving records does not count as use, so a task type without requests is evicted first.</summary>
     private void ReportMemory(bool used)
     {
         var bytes = _footprint + _sharedBytes;

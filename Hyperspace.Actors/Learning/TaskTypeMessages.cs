@@ -7,35 +7,37 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Messages between the actors of this folder.</summary>
+/// <summary>Internal messages between the learning actors.</summary>
 internal static class TaskTypeMessages
 {
-    /// <summary>Starts the entity of a followed task type, so that it subscribes.</summary>
+    /// <summary>Starts the entity of a followed task type, so that it subscribes to its topic.</summary>
     public sealed record Start(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>Activates a task type with unfinished runs, so that they are resumed.</summary>
+    /// <summary>Activates a task type to resume its unfinished runs.</summary>
     public sealed record ResumeRuns(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>A peer connected: reconcile with it.</summary>
+    /// <summary>Requests a sync with a newly connected peer.</summary>
     public sealed record SyncWith(string TaskType, PeerId Peer) : ITaskTypeMessage;
 
-    /// <summary>A neighbour compares what it has. Answered with a <see cref="SetSyncReply"/>.</summary>
+    /// <summary>A set reconciliation request from a neighbor. The reply is a <see cref="SetSyncReply"/>.</summary>
     public sealed record Compare(SetSyncRequest Request) : ITaskTypeMessage
     {
         /// <inheritdoc/>
         public string TaskType => Request.Set;
     }
 
-    /// <summary>To the playbook or the contexts: what other peers signed for them, verified.</summary>
-    /// <param name="Envelopes">In order of coming.</param>
-    /// <param name="ReplyTo">Answered with <see cref="TrajectoryMessages.Ingested"/>, or a refusal, once new envelopes are journalled; null: no answer.</param>
+    /// <summary>Delivers verified envelopes from other peers to the playbook actor or the context actor.</summary>
+    /// <param name="Envelopes">The envelopes, in order of arrival.</param>
+    /// <param name="ReplyTo">
+    /// The actor that receives <see cref="TrajectoryMessages.Ingested"/> after the new envelopes are persisted, or a refusal. Null if no reply is needed.
+    /// </param>
     public sealed record Ingest(IReadOnlyList<SignedEnvelope> Envelopes, IActorRef? ReplyTo = null)
     {
-        /// <summary>One envelope, without an answer.</summary>
+        /// <summary>Creates a message with a single envelope and no reply.</summary>
         public Ingest(SignedEnvelope envelope)
             : this([envelope]) { }
 
-        /// <summary>Answers with the ids that are not kept.</summary>
+        /// <summary>Replies with the ids of the envelopes that were not stored.</summary>
         public void Answer(IEnumerable<SignedEnvelope> kept) =>
             ReplyTo?.Tell(
                 new TrajectoryMessages.Ingested([
@@ -45,30 +47,30 @@ internal static class TaskTypeMessages
     }
 }
 
-/// <summary>A message for the list of followed task types.</summary>
+/// <summary>A message for the actor that maintains the list of followed task types.</summary>
 internal interface IFollowMessage;
 
-/// <summary>Messages of the list of followed task types.</summary>
+/// <summary>The messages of the actor that maintains the list of followed task types.</summary>
 internal static class FollowMessages
 {
-    /// <summary>Follows a task type for good. Answered with <see cref="Remembered"/> or <see cref="Refused"/>.</summary>
+    /// <summary>Permanently adds a task type to the followed list. The reply is <see cref="Remembered"/> or <see cref="Refused"/>.</summary>
     public sealed record Remember(string TaskType) : IFollowMessage;
 
-    /// <summary>Answered with <see cref="FollowStatus"/>.</summary>
+    /// <summary>Queries whether a task type is followed. The reply is <see cref="FollowStatus"/>.</summary>
     public sealed record Ask(string TaskType) : IFollowMessage;
 
-    /// <summary>It is in the journal.</summary>
+    /// <summary>Confirms that the task type is persisted as followed.</summary>
     public sealed record Remembered(string TaskType);
 
-    /// <summary>It is not followed.</summary>
+    /// <summary>Reports that the task type could not be followed.</summary>
     public sealed record Refused(Contracts.Refusal Refusal);
 
-    /// <summary>Whether a task type is followed.</summary>
+    /// <summary>Reports whether a task type is followed.</summary>
     public sealed record FollowStatus(string TaskType, bool Followed);
 
-    /// <summary>Starts the entity of every followed task type that does not run.</summary>
+    /// <summary>Starts the entity of every followed task type that is not already running.</summary>
     public sealed record StartAll : IFollowMessage;
 
-    /// <summary>A peer was identified.</summary>
+    /// <summary>Reports that a peer has connected and was identified.</summary>
     public sealed record PeerJoined(PeerId Peer) : IFollowMessage;
 }

@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Answers <c>trajectories.sync</c>: only of task types that this peer follows.</summary>
+/// <summary>Handles <c>trajectories.sync</c> requests. Only task types that this peer follows are served; any other task type appears empty.</summary>
 internal static class TaskTypeSync
 {
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The service, which the region of task types answers.</summary>
+    /// <summary>Creates the RPC service, which forwards requests to the shard region for task types.</summary>
     public static SyncService<SetSyncRequest, SetSyncReply> Service(IActorRef taskTypes, IActorRef followed) =>
         new(
             SetSyncRequest.Parser,

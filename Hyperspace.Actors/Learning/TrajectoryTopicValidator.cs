@@ -8,10 +8,10 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Validates messages on <c>hyperspace/trajectories/{taskType}</c>, so that invalid ones are neither delivered nor forwarded.</summary>
+/// <summary>Validates messages on <c>hyperspace/trajectories/{taskType}</c>, so that invalid messages are neither delivered nor forwarded.</summary>
 public static class TrajectoryTopicValidator
 {
-    /// <summary>For the prefix <see cref="Topics.TrajectoriesPrefix"/>.</summary>
+    /// <summary>The validator and reader for topics with the prefix <see cref="Topics.TrajectoriesPrefix"/>.</summary>
     public static RecordTopic<SignedEnvelope> Topic { get; } = new(Read);
 
     private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out SignedEnvelope? envelope)
@@ -21,24 +21,24 @@ public static class TrajectoryTopicValidator
     }
 
     /// <summary>
-    /// True when the bytes are an envelope that verifies, of a run, credits or a playbook delta of the topic's task type, within all
-    /// limits; pure.
+    /// Returns true if the bytes are a correctly signed envelope that is within all limits and contains a run, exemplar credits or a playbook delta of the
+    /// topic's task type.
     /// </summary>
     public static bool Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out string reason) =>
         Open(topic, data, now, out reason) is not null;
 
-    /// <summary>The envelope that <see cref="Validate"/> accepts; else null.</summary>
+    /// <summary>Returns the envelope if <see cref="Validate"/> would accept it, or null otherwise.</summary>
     internal static SignedEnvelope? Open(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out string reason)
     {
         if (!topic.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal))
         {
-            reason = "the topic is not one of trajectories";
+            reason = "the topic is not a trajectory topic";
             return null;
         }
 
         if (data.Length > TrajectoryRules.MaxEnvelopeBytes)
         {
-            reason = $"it is over {TrajectoryRules.MaxEnvelopeBytes} bytes";
+            reason = $"the message exceeds {TrajectoryRules.MaxEnvelopeBytes} bytes";
             return null;
         }
 
@@ -52,7 +52,10 @@ public static class TrajectoryTopicValidator
         return refusal is null ? envelope : null;
     }
 
-    /// <summary>Null when an opened envelope of another peer belongs to the task type, within all limits; else why not.</summary>
+    /// <summary>
+    /// Validates that a verified envelope from another peer belongs to the task type and is within all limits. Returns a refusal, or null if the envelope is
+    /// valid.
+    /// </summary>
     internal static Refusal? Check(SignedEnvelope envelope, string taskType)
     {
         Refusal? refusal;

@@ -10,12 +10,12 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Hands the gossiped records of one set to their consumer and keeps those that it merged. Reconciles them with neighbours: with each one that
-/// connects, and periodically with a random one.
+/// Replicates one set of records. This actor passes gossiped records to the set's consumer and stores the records that the consumer merges. It also syncs the
+/// set with each neighbor that connects, and periodically with a random neighbor.
 /// </summary>
 internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 {
-    // The next comparison continues.
+    // The next sync fetches any records beyond this limit.
     private const int MaxWanted = 4096;
     private const int MinRejected = 16_384;
     private const int MaxBatch = 256;
@@ -92,12 +92,12 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 
         if (message.From.Length == 0)
         {
-            // Its consumer published it.
+            // The local consumer published this record, so it is already merged.
             Keep(envelope);
             return;
         }
 
-        // What is dropped here is found missing by a later comparison.
+        // A later sync fetches any record that is dropped here.
         var author = envelope.Author.ToString();
         if (_gossiped.Count < MaxWanted && (_services.IsTrusted(author) ? _trusted : _strangers).Allows(author, now))
         {
@@ -124,7 +124,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         _set.Consumer.Ask<object>(new GossipBatch(batch.ConvertAll(next => next.Message)), Timeout, _stopping.Token)
             .PipeTo(
                 Self,
-                success: reply => new GossipMerged(records, reply is Akka.Done ? null : (reply as Refusal)?.Message ?? "no answer that is known"),
+                success: reply => new GossipMerged(records, reply is Akka.Done ? null : (reply as Refusal)?.Message ?? "unexpected reply"),
                 failure: e => new GossipMerged(records, e.Message)
             );
     }
@@ -138,7 +138,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         }
         else
         {
-            _log.Info("{0} records of {1} were not merged, and are asked for again: {2}", merged.Records.Count, _set.Name, merged.Failure);
+            _log.Info("Failed to merge {0} records of {1}; they will be requested again: {2}", merged.Records.Count, _set.Name, merged.Failure);
         }
 
         MergeNext();
@@ -182,7 +182,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         }
     }
 
-    // Runs beside the actor: verifying signatures takes long, and the actor answers meanwhile.
+    // Runs outside the actor's message loop, so that the actor stays responsive during slow signature verification.
     private async Task<string?> CompareAsync(PeerId peer, IActorRef self, CancellationToken cancellationToken)
     {
         var own = await self.Ask<IdSet>(GetIds.Instance, Timeout, cancellationToken).ConfigureAwait(false);
@@ -200,7 +200,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
                         .ToLookup(e => _set.Fits(e, now));
                     var records = wanted[true].OrderBy(e => e.Time.WallMs).ToList();
 
-                    // Kept once it is merged: what is kept is never asked for again.
+                    // Store records only after they are merged, because a stored record is never requested again.
                     var missed = new GossipBatch([.. records.Select(e => new GossipReceived(_set.Topic, e.Author.ToString(), e.Bytes.ToArray()))]);
                     return (records.Count == 0 || await _set.Consumer.Ask<object>(missed, Timeout, cancellationToken).ConfigureAwait(false) is Akka.Done)
                         && await self.Ask<object>(new Merged(records, [.. wanted[false].Select(e => e.Id)]), Timeout, cancellationToken).ConfigureAwait(false)
@@ -216,7 +216,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
         _schedule.End();
         if (compared.Failure is not null)
         {
-            _log.Info("Reconciling {0} with {1} did not complete: {2}", _set.Name, compared.Peer, compared.Failure);
+            _log.Info("Sync of {0} with peer {1} did not complete: {2}", _set.Name, compared.Peer, compared.Failure);
         }
 
         CompareNext();

@@ -1,18 +1,20 @@
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Limits how many messages of each author are accepted within a window of time. The number of authors is bounded, too, since identities cost
-/// nothing.
+/// A fixed-window rate limiter for the messages of each author. The number of authors per window is also limited, because identities are free to create.
 /// </summary>
 internal sealed class AuthorRateLimiter(int perWindow, TimeSpan window, int maxAuthors)
 {
     private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
     private DateTimeOffset _windowEnds = DateTimeOffset.MinValue;
 
-    /// <summary>Counts one; false when this author, or the sum of new authors, is over the limit until the window ends.</summary>
+    /// <summary>
+    /// Counts one message. Returns false if the author has reached its limit for the current window, or if the author is new and the maximum number of authors
+    /// is reached.
+    /// </summary>
     public bool Allows(string author, DateTimeOffset now)
     {
-        // Also when the clock was put back; else the window would last until it is where it was.
+        // Also reset if the clock moved backward. Otherwise the window would last until the clock caught up.
         if (now >= _windowEnds || now < _windowEnds - window)
         {
             _counts.Clear();

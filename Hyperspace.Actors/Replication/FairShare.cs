@@ -1,16 +1,16 @@
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Bounds a set so that no author displaces all others: everyone's first item comes before anyone's second, and so on, again within each share.
-/// Cutting after every insertion keeps the same items as cutting once at the end, in whatever order they arrive: the number of items in front of a
-/// given one never shrinks as others are added.
+/// Orders the items of a bounded set so that no author can displace the rest. Every author's first item comes before any author's second item, and the same
+/// rule applies within each nested group. Truncating after every insertion keeps the same items as truncating once at the end, in any arrival order, because
+/// adding items never moves an existing item forward.
 /// </summary>
 internal static class FairShare
 {
-    /// <summary>All items, those to keep longest first.</summary>
-    /// <param name="items">Distinct under <paramref name="bestFirst"/>.</param>
-    /// <param name="bestFirst">A total order.</param>
-    /// <param name="shares">Who an item belongs to, the outermost share first (author, then goal).</param>
+    /// <summary>Returns all items in retention order, with the first item to evict at the end.</summary>
+    /// <param name="items">The items, which must be distinct according to <paramref name="bestFirst"/>.</param>
+    /// <param name="bestFirst">A total order that puts the best item first.</param>
+    /// <param name="shares">The functions that return an item's group, from outermost to innermost (for example, author and then goal).</param>
     public static IReadOnlyList<T> Order<T>(IEnumerable<T> items, IComparer<T> bestFirst, params ReadOnlySpan<Func<T, string>> shares)
     {
         var ranked = items.Select(item => new Ranked<T>(item, [])).ToList();
@@ -18,7 +18,7 @@ internal static class FairShare
         ranked.Sort(comparer);
         for (var depth = shares.Length; depth > 0; depth--)
         {
-            // The inner ranks stay in the key behind the new one: only then is the order monotone under insertion.
+            // The inner ranks stay in the sort key after the new rank. This is required for the order to be monotonic under insertion.
             var next = new Dictionary<string, int>(StringComparer.Ordinal);
             foreach (var entry in ranked)
             {

@@ -4,13 +4,13 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>A sorted set of record ids, with fingerprints of its ranges for set reconciliation. Immutable.</summary>
+/// <summary>An immutable sorted set of record ids that provides range fingerprints for set reconciliation.</summary>
 internal sealed class IdSet
 {
-    /// <summary>Bytes of an id.</summary>
+    /// <summary>The length of an id in bytes.</summary>
     public const int IdBytes = 32;
 
-    /// <summary>Up to this many ids of a part are listed; of more the buckets are.</summary>
+    /// <summary>The maximum number of ids that a range lists individually. A larger range is described by its buckets.</summary>
     public const int MaxListed = 128;
 
     private const int FingerprintBytes = 16;
@@ -18,14 +18,14 @@ internal sealed class IdSet
 
     private IdSet(byte[] ids) => _ids = ids;
 
-    /// <summary>No ids.</summary>
+    /// <summary>The empty set.</summary>
     public static IdSet Empty { get; } = new([]);
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of ids in the set.</summary>
     public int Count => _ids.Length / IdBytes;
 
-    /// <summary>The ids, each once.</summary>
-    /// <param name="ids">32 bytes each, in any order.</param>
+    /// <summary>Creates a set from ids, removing duplicates.</summary>
+    /// <param name="ids">The ids, each 32 bytes long, in any order.</param>
     public static IdSet Of(IEnumerable<byte[]> ids)
     {
         var sorted = ids.ToList();
@@ -43,11 +43,11 @@ internal sealed class IdSet
         return new IdSet(bytes[..(count * IdBytes)]);
     }
 
-    /// <summary>The ids.</summary>
-    /// <param name="ids">32 bytes each, one behind the other, in order and each once; not to be changed.</param>
+    /// <summary>Creates a set from a buffer of sorted ids, without copying the buffer.</summary>
+    /// <param name="ids">The concatenated 32-byte ids, sorted and distinct. Do not modify the array afterward.</param>
     public static IdSet OfSorted(byte[] ids) => new(ids);
 
-    /// <summary>Both together, each once.</summary>
+    /// <summary>Returns the union of this set and another set.</summary>
     public IdSet With(IdSet other)
     {
         if (other.Count == 0)
@@ -76,14 +76,14 @@ internal sealed class IdSet
         return new IdSet(bytes[..(count * IdBytes)]);
     }
 
-    /// <summary>Whether it is there.</summary>
+    /// <summary>Returns true if the set contains the id.</summary>
     public bool Contains(ReadOnlySpan<byte> id)
     {
         var at = FirstFrom(id);
         return at < Count && IdAt(at).SequenceEqual(id);
     }
 
-    /// <summary>What a part looks like: its ids when they are few, else its buckets.</summary>
+    /// <summary>Describes the range of ids that start with a prefix. A small range lists its ids, and a large range lists its buckets.</summary>
     public IdRange Describe(ReadOnlySpan<byte> prefix)
     {
         var (start, end) = RangeOf(prefix);
@@ -116,7 +116,7 @@ internal sealed class IdSet
         return range;
     }
 
-    /// <summary>Whether this set has the same part.</summary>
+    /// <summary>Returns true if this set's range for the prefix has the given count and fingerprint.</summary>
     public bool HasSameRange(ReadOnlySpan<byte> prefix, uint count, ByteString fingerprint)
     {
         var (start, end) = RangeOf(prefix);
@@ -135,7 +135,7 @@ internal sealed class IdSet
         return (start, end < Count && IdAt(end).SequenceEqual(last) ? end + 1 : end);
     }
 
-    /// <summary>Index of the first id that is not before it.</summary>
+    /// <summary>Returns the index of the first id that is greater than or equal to the bound.</summary>
     private int FirstFrom(ReadOnlySpan<byte> bound)
     {
         var (low, high) = (0, Count);
@@ -155,7 +155,7 @@ internal sealed class IdSet
         return low;
     }
 
-    // A hash and not a sum: ids cannot be chosen so that two different ranges have the same fingerprint.
+    // Use a hash instead of a sum, so that an attacker cannot choose ids that give two different ranges the same fingerprint.
     private ByteString Fingerprint(int start, int end) =>
         ByteString.CopyFrom(SHA256.HashData(_ids.AsSpan(start * IdBytes, (end - start) * IdBytes)), 0, FingerprintBytes);
 }

@@ -2,8 +2,11 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>What comparisons with neighbours fetch, as one piece of long work: from the first record that is missing until no comparison runs.</summary>
-/// <param name="begin">Begins the work; null: nobody is told.</param>
+/// <summary>
+/// Reports the combined progress of concurrent syncs as one background work item. The item starts when the first missing record is found and ends when no sync
+/// is running.
+/// </summary>
+/// <param name="begin">A function that starts the work item, or returns null if progress is not reported.</param>
 internal sealed class MissedRecords(Func<WorkItem?> begin)
 {
     private readonly Lock _gate = new();
@@ -12,7 +15,7 @@ internal sealed class MissedRecords(Func<WorkItem?> begin)
     private long _fetched;
     private long _missed;
 
-    /// <summary>A comparison runs, until it is disposed.</summary>
+    /// <summary>Registers a running sync. Dispose the returned scope when the sync ends.</summary>
     public Part Begin()
     {
         lock (_gate)
@@ -48,13 +51,13 @@ internal sealed class MissedRecords(Func<WorkItem?> begin)
         }
     }
 
-    /// <summary>What one comparison fetches; for one thread at a time.</summary>
+    /// <summary>The progress of a single sync. This type is not thread-safe.</summary>
     internal sealed class Part(MissedRecords all) : IDisposable
     {
         private int _fetched;
         private int _missed;
 
-        /// <summary>So many records were missing up to now, and so many of them have come.</summary>
+        /// <summary>Reports the cumulative numbers of records that this sync has fetched and has found missing.</summary>
         public void Report(int fetched, int missed)
         {
             all.Add(fetched - _fetched, missed - _missed);

@@ -5,16 +5,16 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// Signed records of one set as they came, so that neighbours can be given them. Bounded: of authors that this peer trusts up to
-/// <see cref="MaxTrusted"/>, of all others <see cref="MaxOthers"/>; when there are more, everyone's latest stays before anyone's second. It may be lost:
-/// neighbours give it back. For one thread at a time.
+/// Stores the signed records of one set unchanged, so that they can be served to neighbors. The store holds up to <see cref="MaxTrusted"/> records from trusted
+/// authors and <see cref="MaxOthers"/> from other authors. Eviction keeps every author's newest record before any author's second-newest. A lost store is
+/// restored from neighbors. This type is not thread-safe.
 /// </summary>
 internal sealed class RecordStore : IDisposable
 {
-    /// <summary>Records of trusted authors: as many as the ratings that a peer remembers.</summary>
+    /// <summary>The maximum number of records from trusted authors. This equals the number of ratings that a peer retains.</summary>
     public const int MaxTrusted = 16_384;
 
-    /// <summary>Records of all other authors: identities cost nothing.</summary>
+    /// <summary>The maximum number of records from untrusted authors. The limit is low because identities are free to create.</summary>
     public const int MaxOthers = 1024;
 
     private const string Schema = """
@@ -22,7 +22,7 @@ internal sealed class RecordStore : IDisposable
           id BLOB PRIMARY KEY, author TEXT NOT NULL, wall_ms INTEGER NOT NULL, trusted INTEGER NOT NULL, bytes BLOB NOT NULL) WITHOUT ROWID;
         """;
 
-    // Eighths of a bound by which it may be passed for a while.
+    // A limit can be exceeded temporarily by one eighth.
     private const int Slack = 8;
 
     private readonly SqliteConnection _connection;
@@ -39,8 +39,8 @@ internal sealed class RecordStore : IDisposable
         }
     }
 
-    /// <summary>Opens <c>{name}.db</c> of a data directory, or makes it; a damaged one is replaced by an empty one.</summary>
-    /// <param name="directory">The data directory; null: everything is in memory.</param>
+    /// <summary>Opens or creates <c>{name}.db</c> in the data directory. A corrupt file is replaced with an empty file.</summary>
+    /// <param name="directory">The data directory, or null to store the records in memory.</param>
     /// <param name="name">The set's name.</param>
     public static RecordStore Open(string? directory, string name)
     {
@@ -61,10 +61,10 @@ internal sealed class RecordStore : IDisposable
         }
     }
 
-    /// <summary>Keeps a record.</summary>
-    /// <param name="record">The record.</param>
-    /// <param name="isTrusted">Whether this peer trusts its author.</param>
-    /// <returns>Ids of evicted records, perhaps the new one's among them.</returns>
+    /// <summary>Stores a record.</summary>
+    /// <param name="record">The record to store.</param>
+    /// <param name="isTrusted">Whether this peer trusts the record's author.</param>
+    /// <returns>The ids of the evicted records, which may include the new record.</returns>
     public IReadOnlyList<string> Put(SignedEnvelope record, bool isTrusted)
     {
         var added = _connection.Execute(
@@ -79,11 +79,11 @@ internal sealed class RecordStore : IDisposable
         var count = _counts.GetValueOrDefault(isTrusted) + added;
         _counts[isTrusted] = count;
 
-        // Many at once, since evicting ranks all of them.
+        // Evict in batches, because each eviction ranks all records.
         return count > most + (most / Slack) ? Cut(isTrusted, most) : [];
     }
 
-    /// <summary>Forgets records that were signed before a time.</summary>
+    /// <summary>Deletes the records that were signed before the given time.</summary>
     public void Expire(DateTimeOffset before)
     {
         foreach (var isTrusted in (bool[])[true, false])
@@ -98,7 +98,7 @@ internal sealed class RecordStore : IDisposable
         }
     }
 
-    /// <summary>Their ids.</summary>
+    /// <summary>Returns the ids of all stored records.</summary>
     public IdSet Ids()
     {
         using var command = _connection.Command("SELECT id FROM records ORDER BY id");
@@ -112,7 +112,10 @@ internal sealed class RecordStore : IDisposable
         return IdSet.OfSorted(ids.ToArray());
     }
 
-    /// <summary>Records by their ids, up to a size; and how many of the ids were looked up.</summary>
+    /// <summary>
+    /// Looks up records by id until their total size would exceed <paramref name="maxBytes"/>. Returns the records that were found and the number of ids that
+    /// were looked up.
+    /// </summary>
     public (IReadOnlyList<SignedEnvelope> Found, int LookedFor) Find(IReadOnlyList<byte[]> ids, int maxBytes)
     {
         var (found, bytes) = (new List<SignedEnvelope>(), 0);

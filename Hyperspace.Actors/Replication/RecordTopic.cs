@@ -3,24 +3,24 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>Verifies and reads a message of a topic; pure.</summary>
-/// <param name="topic">The topic.</param>
+/// <summary>Verifies and parses a message on a topic. An implementation must have no side effects.</summary>
+/// <param name="topic">The topic on which the message arrived.</param>
 /// <param name="data">The message's bytes.</param>
-/// <param name="now">The time.</param>
-/// <param name="record">What it holds, when it is accepted.</param>
+/// <param name="now">The current time.</param>
+/// <param name="record">The parsed record, if the message is accepted.</param>
 public delegate Validation RecordReader<T>(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out T? record)
     where T : class;
 
 /// <summary>
-/// Topics that carry signed records of one kind. Their validator verifies and reads each record once; what it read travels on with the message, as
-/// validator data does in go-libp2p-pubsub, so that no subscriber does it again.
+/// A group of topics that carry signed records of one kind. The topic validator verifies and parses each record once and attaches the result to the message,
+/// like validator data in go-libp2p-pubsub. Subscribers therefore do not repeat that work.
 /// </summary>
-/// <typeparam name="T">What a message holds.</typeparam>
-/// <param name="read">Verifies and reads a message.</param>
+/// <typeparam name="T">The type of the record in a message.</typeparam>
+/// <param name="read">The function that verifies and parses a message.</param>
 public sealed class RecordTopic<T>(RecordReader<T> read)
     where T : class
 {
-    /// <summary>The validator of the topics.</summary>
+    /// <summary>Creates the validator for the topics.</summary>
     public TopicValidator Validator(TimeProvider time) =>
         message =>
         {
@@ -29,7 +29,7 @@ public sealed class RecordTopic<T>(RecordReader<T> read)
             return verdict;
         };
 
-    /// <summary>What a message holds that a subscriber got; null when that is none of these records.</summary>
+    /// <summary>Returns the record in a received message, or null if the message does not contain a valid record.</summary>
     public T? RecordOf(GossipReceived message, DateTimeOffset now) =>
         message.Record as T ?? (read(message.Topic, message.Data, now, out var record) == Validation.Accept ? record : null);
 }

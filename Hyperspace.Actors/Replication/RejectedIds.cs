@@ -1,6 +1,8 @@
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>The ids that were added last: at least so many of them, and besides the last addition at most twice as many. Immutable.</summary>
+/// <summary>
+/// An immutable set of the most recently added ids. The set retains at least a minimum number of ids, and at most twice that number plus the last batch added.
+/// </summary>
 internal sealed class RejectedIds
 {
     private readonly int _minimum;
@@ -9,14 +11,14 @@ internal sealed class RejectedIds
 
     private RejectedIds(int atLeast, IdSet newer, IdSet older) => (_minimum, _newer, _older) = (atLeast, newer, older);
 
-    /// <summary>The ids.</summary>
+    /// <summary>All retained ids.</summary>
     public IdSet All => field ??= _older.With(_newer);
 
-    /// <summary>None yet.</summary>
-    /// <param name="atLeast">How many are remembered for certain.</param>
+    /// <summary>Creates an empty set.</summary>
+    /// <param name="atLeast">The number of ids that the set is guaranteed to retain.</param>
     public static RejectedIds None(int atLeast) => new(atLeast, IdSet.Empty, IdSet.Empty);
 
-    /// <summary>With these, which may be there already.</summary>
+    /// <summary>Adds ids, which may already be in the set.</summary>
     public RejectedIds Add(IdSet ids)
     {
         var newer = _newer.With(ids);

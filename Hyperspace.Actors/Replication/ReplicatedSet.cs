@@ -3,13 +3,15 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>What a kind of gossiped record supplies so that neighbours keep the same ones.</summary>
-/// <param name="Name">What it is called in requests, and its file.</param>
-/// <param name="Topic">The topic on which all its records come.</param>
-/// <param name="MaxAge">Older records are rejected.</param>
-/// <param name="Fits">Whether a verified envelope is such a record, and may still be taken.</param>
-/// <param name="Rate">How many gossiped records are taken.</param>
-/// <param name="Consumer">The actor that merges them: <see cref="Contracts.Transport.GossipBatch"/>. A record is kept once it is merged.</param>
+/// <summary>The definition of a set of gossiped records that is kept in sync among neighbors.</summary>
+/// <param name="Name">The name of the set, used in sync requests and as its file name.</param>
+/// <param name="Topic">The topic that carries all records of the set.</param>
+/// <param name="MaxAge">The maximum age of a record. Older records are rejected.</param>
+/// <param name="Fits">A predicate that returns whether a verified envelope is a record of this set and can still be accepted at the given time.</param>
+/// <param name="Rate">The rate limit for gossiped records.</param>
+/// <param name="Consumer">
+/// The actor that merges the records, which it receives as <see cref="Contracts.Transport.GossipBatch"/>. A record is stored only after it is merged.
+/// </param>
 internal sealed record ReplicatedSet(
     string Name,
     string Topic,
@@ -19,21 +21,21 @@ internal sealed record ReplicatedSet(
     IActorRef Consumer
 );
 
-/// <summary>Gossiped records that are taken within a minute. Those beyond come with a later comparison.</summary>
-/// <param name="PerTrusted">Of each author that this peer trusts.</param>
-/// <param name="PerStranger">Of each other author.</param>
+/// <summary>The number of gossiped records that are accepted per minute. A later sync fetches the records that exceed the limit.</summary>
+/// <param name="PerTrusted">The limit for each trusted author.</param>
+/// <param name="PerStranger">The limit for each untrusted author.</param>
 internal sealed record GossipRate(int PerTrusted, int PerStranger)
 {
     private const int MaxTrusted = 1024;
 
-    // Identities cost nothing.
+    // Kept low, because identities are free to create.
     private const int MaxStrangers = 256;
 
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
-    /// <summary>The limiter of trusted authors.</summary>
+    /// <summary>Creates the rate limiter for trusted authors.</summary>
     public AuthorRateLimiter OfTrusted() => new(PerTrusted, Window, MaxTrusted);
 
-    /// <summary>The limiter of all others.</summary>
+    /// <summary>Creates the rate limiter for untrusted authors.</summary>
     public AuthorRateLimiter OfStrangers() => new(PerStranger, Window, MaxStrangers);
 }

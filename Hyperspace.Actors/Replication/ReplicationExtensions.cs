@@ -11,18 +11,20 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>Wires the replicated sets into a peer.</summary>
+/// <summary>Extension methods that add replicated sets to a peer.</summary>
 internal static class ReplicationExtensions
 {
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// Keeps sets of gossiped records equal among neighbours, and serves <c>records.sync</c>. Call it after the actors that consume them are
-    /// registered. Needs <see cref="PeerOptions"/>, <see cref="ISwitch"/>, <see cref="IRpc"/> and <see cref="TimeProvider"/> among the services.
+    /// Keeps sets of gossiped records in sync among neighbors, and registers the handler for <c>records.sync</c>. Call this method after the consuming actors
+    /// are registered. Requires the services <see cref="PeerOptions"/>, <see cref="ISwitch"/>, <see cref="IRpc"/> and <see cref="TimeProvider"/>.
     /// </summary>
-    /// <param name="builder">The peer's actors.</param>
-    /// <param name="sets">The sets.</param>
-    /// <param name="isTrusted">Whether the records of an author have a place of their own.</param>
+    /// <param name="builder">The peer's Akka configuration builder.</param>
+    /// <param name="sets">A factory for the sets to replicate.</param>
+    /// <param name="isTrusted">
+    /// A factory for the predicate that returns whether an author is trusted. Records from trusted authors have a separate quota.
+    /// </param>
     public static AkkaConfigurationBuilder WithReplicatedSets(
         this AkkaConfigurationBuilder builder,
         Func<IActorRegistry, IReadOnlyList<ReplicatedSet>> sets,
@@ -56,7 +58,7 @@ internal static class ReplicationExtensions
                 var service = new SyncService<SetSyncRequest, SetSyncReply>(
                     SetSyncRequest.Parser,
                     SetReconciliation.IsValid,
-                    // Of a set that is not kept here, as settlements at a light peer, there is nothing.
+                    // A set that this peer does not store, such as settlements on a light peer, is reported as empty.
                     (request, cancellationToken) =>
                         actors.TryGetValue(request.Set, out var actor)
                             ? actor.Ask<SetSyncReply>(request, AnswerTimeout, cancellationToken)

@@ -4,22 +4,22 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>A record that was verified with the envelope that it came in.</summary>
+/// <summary>A verified record that retains its signed envelope.</summary>
 internal interface ISignedRecord
 {
-    /// <summary>The envelope.</summary>
+    /// <summary>The signed envelope that contained the record.</summary>
     SignedEnvelope Envelope { get; }
 }
 
-/// <summary>What the replicated sets of a peer share.</summary>
-/// <param name="DataDirectory">Where they are kept; null: in memory.</param>
-/// <param name="Network">The neighbours.</param>
-/// <param name="Neighbours">Compares with them.</param>
+/// <summary>The dependencies that all replicated sets of a peer share.</summary>
+/// <param name="DataDirectory">The directory in which the sets are stored, or null to store them in memory.</param>
+/// <param name="Network">The switch that provides the connected peers.</param>
+/// <param name="Neighbours">The client that syncs with neighbors.</param>
 /// <param name="Gossip">The gossip actor.</param>
-/// <param name="IsTrusted">Whether an author's records have a place of their own.</param>
-/// <param name="SyncInterval">The average interval of comparisons with a random neighbour.</param>
-/// <param name="Time">The time.</param>
-/// <param name="Random">Whom and when.</param>
+/// <param name="IsTrusted">A predicate that returns whether an author is trusted. Records from trusted authors have a separate quota.</param>
+/// <param name="SyncInterval">The average interval between syncs with a random neighbor.</param>
+/// <param name="Time">The time source.</param>
+/// <param name="Random">The random number generator for choosing neighbors and adding jitter.</param>
 internal sealed record ReplicationServices(
     string? DataDirectory,
     ISwitch Network,

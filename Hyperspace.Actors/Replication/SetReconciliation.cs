@@ -5,25 +5,26 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Replication;
 
 /// <summary>
-/// One comparison with a neighbour, without I/O: gives requests and takes replies until
-/// everything that the neighbour has and this peer lacks was asked for, or a bound is reached. Parts whose fingerprints are
-/// equal are left out, the others are gone into byte by byte.
+/// The state machine for one sync with a neighbor. It produces requests and processes replies until all missing records have been requested or a limit is
+/// reached. Ranges with equal fingerprints are skipped, and other ranges are subdivided one prefix byte at a time. This type does no I/O.
 /// </summary>
 internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = SetReconciliation.MaxEnvelopes)
 {
-    /// <summary>Most prefixes of a request.</summary>
+    /// <summary>The maximum number of prefixes in a request.</summary>
     public const int MaxPrefixes = 256;
 
-    /// <summary>Most ids of a request.</summary>
+    /// <summary>The maximum number of ids in a request.</summary>
     public const int MaxIdsPerRequest = 1_024;
 
-    /// <summary>Most bytes of ranges and envelopes of a reply, besides the first of each.</summary>
+    /// <summary>
+    /// The maximum size in bytes of the ranges, and of the envelopes, in a reply. The first range and the first envelope are always included.
+    /// </summary>
     public const int MaxReplyBytes = 512 * 1024;
 
-    /// <summary>Most envelopes of one comparison, about 16 MB of ids; the next one continues.</summary>
+    /// <summary>The maximum number of envelopes that one sync fetches; their ids take about 16 MB. The next sync fetches the rest.</summary>
     public const int MaxEnvelopes = 65_536;
 
-    // A neighbour that answers, but never to the end, is left.
+    // Aborts a sync with a neighbor that keeps replying without ever finishing.
     private const int MaxRequests = 4_096;
 
     private const int MaxQueuedPrefixes = 262_144;
@@ -36,16 +37,16 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
     private SetSyncRequest? _pending;
     private int _requests;
 
-    /// <summary>Why it ended before the end; null: it did not.</summary>
+    /// <summary>The reason that the sync was aborted, or null if it was not aborted.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>How many records are known to be missing, those included that have come.</summary>
+    /// <summary>The number of records found missing so far, including records that have since been fetched.</summary>
     public int Missing => _requested.Count;
 
-    /// <summary>How many of them were asked for.</summary>
+    /// <summary>The number of missing records that the neighbor has looked up so far.</summary>
     public int Fetched => _requested.Count - _wanted.Count;
 
-    /// <summary>What to ask next; null when it is over.</summary>
+    /// <summary>Returns the next request to send, or null if the sync is finished or aborted.</summary>
     public SetSyncRequest? Next()
     {
         if (Failure is not null || (_prefixes.Count == 0 && _wanted.Count == 0))
@@ -55,7 +56,7 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
 
         if (++_requests > MaxRequests)
         {
-            Failure = $"it was not done after {MaxRequests} requests";
+            Failure = $"the sync did not finish within {MaxRequests} requests";
             return null;
         }
 
@@ -72,10 +73,13 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
         return _pending;
     }
 
-    /// <summary>Takes the reply to the last request. Its envelopes are for the caller, who takes only those that <see cref="WasWanted"/>.</summary>
+    /// <summary>
+    /// Processes the reply to the last request. The caller handles the reply's envelopes and must accept only those for which <see cref="WasWanted"/> returns
+    /// true.
+    /// </summary>
     public void Take(SetSyncReply reply)
     {
-        var pending = _pending ?? throw new InvalidOperationException("Nothing was asked.");
+        var pending = _pending ?? throw new InvalidOperationException("Received a reply while no request is pending.");
         _pending = null;
         if (
             reply.LookedFor > pending.Want.Count
@@ -84,7 +88,7 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
             || (reply.LookedFor == 0 && reply.Ranges.Count == 0)
         )
         {
-            Failure = "its reply does not fit the request";
+            Failure = "the peer's reply does not match the request";
             return;
         }
 
@@ -98,13 +102,13 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
             Take(_prefixes.Dequeue(), range);
         }
 
-        Failure ??= _prefixes.Count > MaxQueuedPrefixes ? "its ids are in too many parts" : null;
+        Failure ??= _prefixes.Count > MaxQueuedPrefixes ? "the peer's ids are split into too many ranges" : null;
     }
 
-    /// <summary>Whether this comparison asked for an envelope of that id.</summary>
+    /// <summary>Returns true if this sync requested the envelope with the given id.</summary>
     public bool WasWanted(string id) => _requested.Contains(id);
 
-    /// <summary>The ranges that a peer with these ids answers with.</summary>
+    /// <summary>Adds the ranges for the requested prefixes to a reply, up to the reply size limit.</summary>
     public static void Describe(IdSet ids, SetSyncRequest request, SetSyncReply reply)
     {
         var bytes = 0;
@@ -121,10 +125,10 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
         }
     }
 
-    /// <summary>Answers a neighbour's request.</summary>
-    /// <param name="request">A valid one.</param>
-    /// <param name="ids">The ids of the set.</param>
-    /// <param name="find">Finds wanted records up to a size, and returns how many ids were looked up.</param>
+    /// <summary>Creates the reply to a neighbor's request.</summary>
+    /// <param name="request">The request, which must be valid.</param>
+    /// <param name="ids">The ids in the local set.</param>
+    /// <param name="find">A function that finds the requested records up to a size limit, and also returns the number of ids that it looked up.</param>
     public static SetSyncReply Answer(
         SetSyncRequest request,
         IdSet ids,
@@ -143,10 +147,10 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
         return reply;
     }
 
-    /// <summary>The answer of a peer that has nothing of the set.</summary>
+    /// <summary>Creates the reply of a peer that has no records in the set.</summary>
     public static SetSyncReply AnswerOfEmpty(SetSyncRequest request) => Answer(request, IdSet.Empty, (ids, _) => ([], ids.Count));
 
-    /// <summary>Whether a request keeps the rules, whatever set it names.</summary>
+    /// <summary>Returns true if the request is well-formed and within the limits. The set name is not checked.</summary>
     public static bool IsValid(SetSyncRequest request) =>
         request.Prefixes.Count <= MaxPrefixes
         && request.Want.Count <= MaxIdsPerRequest
@@ -188,7 +192,7 @@ internal sealed class SetReconciliation(string set, IdSet own, int maxWanted = S
         {
             if (bucket.Byte > byte.MaxValue || bucket.Byte <= last)
             {
-                Failure = "its buckets are not in order";
+                Failure = "the peer's buckets are not in ascending order";
                 return;
             }
 

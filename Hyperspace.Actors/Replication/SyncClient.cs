@@ -6,32 +6,34 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>Compares sets with neighbours, a few at a time: what a comparison holds is bounded, and so is how long it takes.</summary>
-/// <param name="rpc">Calls neighbours.</param>
-/// <param name="network">Knows them.</param>
-/// <param name="method">The method that compares.</param>
-/// <param name="begin">Tells others how far catching up is.</param>
-/// <param name="records">What the records are called there.</param>
+/// <summary>Syncs sets with neighbors. The number of concurrent syncs is limited, as are the memory use and duration of each sync.</summary>
+/// <param name="rpc">The RPC client for calling neighbors.</param>
+/// <param name="network">The switch that provides the connected peers.</param>
+/// <param name="method">The name of the RPC method for syncing.</param>
+/// <param name="begin">A function that starts a work item for reporting sync progress, or null to report no progress.</param>
+/// <param name="records">The name for the records in progress reports.</param>
 internal sealed class SyncClient(IRpc rpc, ISwitch network, string method, BeginWork? begin = null, string records = "records")
 {
-    /// <summary>How long a neighbour may take for a reply.</summary>
+    /// <summary>The timeout for one request to a neighbor.</summary>
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a comparison may take; the next one goes on where it ended.</summary>
+    /// <summary>The maximum duration of a sync. The next sync fetches the remaining records.</summary>
     public static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(1);
 
     private readonly SemaphoreSlim _comparisons = new(8);
-    private readonly MissedRecords _missed = new(() => begin?.Invoke($"Fetching {records} that this peer missed"));
+    private readonly MissedRecords _missed = new(() => begin?.Invoke($"Fetching missing {records}"));
 
     /// <summary>The connected peers.</summary>
     public IReadOnlyCollection<PeerId> Connected => network.ConnectedPeers;
 
-    /// <summary>Asks one peer for everything that a comparison finds missing. Null when all of it was given; else why not.</summary>
-    /// <param name="peer">The neighbour.</param>
-    /// <param name="comparison">Knows what is there already.</param>
-    /// <param name="take">Ingests the received envelopes, which are not verified yet; the predicate tells whether an id was requested. False ends the
-    /// comparison.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Fetches all records that a neighbor has and this peer lacks. Returns null on success, or the reason that the sync did not complete.</summary>
+    /// <param name="peer">The neighbor to sync with.</param>
+    /// <param name="comparison">The reconciliation state, which holds the local ids.</param>
+    /// <param name="take">
+    /// A callback that ingests the received envelopes, which are not verified yet. The callback also receives a predicate that returns whether an id was
+    /// requested. Return false to abort the sync.
+    /// </param>
+    /// <param name="cancellationToken">A token that cancels the sync.</param>
     public async Task<string?> PullAsync(
         PeerId peer,
         SetReconciliation comparison,
@@ -49,7 +51,7 @@ internal sealed class SyncClient(IRpc rpc, ISwitch network, string method, Begin
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return $"it was not done after {MaxDuration.TotalSeconds:0} seconds";
+            return $"the sync timed out after {MaxDuration.TotalSeconds:0} seconds";
         }
         finally
         {
@@ -85,7 +87,7 @@ internal sealed class SyncClient(IRpc rpc, ISwitch network, string method, Begin
                 && !await take([.. reply.Envelopes.Select(e => e.Memory)], comparison.WasWanted).ConfigureAwait(false)
             )
             {
-                return "this peer cannot ingest more now";
+                return "this peer cannot ingest more records at the moment";
             }
 
             missed.Report(comparison.Fetched, comparison.Missing);

@@ -2,22 +2,25 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>The queue of neighbours to compare with: each once, in order of connecting, one at a time. Pure; for one thread at a time.</summary>
-/// <param name="maxWaiting">Neighbours that wait; further ones wait for a periodic comparison.</param>
+/// <summary>
+/// The queue of neighbors to sync with, one at a time and in order of connection. Each neighbor is queued at most once. This type does no I/O and is not
+/// thread-safe.
+/// </summary>
+/// <param name="maxWaiting">The maximum number of queued neighbors. Additional neighbors are left to the periodic sync.</param>
 internal sealed class SyncSchedule(int maxWaiting = SyncSchedule.DefaultMaxWaiting)
 {
-    /// <summary>Enough for a start that meets many at once.</summary>
+    /// <summary>The default queue limit, which is large enough for the burst of connections at startup.</summary>
     public const int DefaultMaxWaiting = 16;
 
     private readonly Queue<PeerId> _waiting = new();
 
-    /// <summary>Whether a comparison runs.</summary>
+    /// <summary>Whether a sync is in progress.</summary>
     public bool IsRunning { get; private set; }
 
     /// <summary>Whether the queue is empty.</summary>
     public bool IsEmpty => _waiting.Count == 0;
 
-    /// <summary>A neighbour to compare with.</summary>
+    /// <summary>Queues a neighbor, unless it is already queued or the queue is full.</summary>
     public void Add(PeerId peer)
     {
         if (_waiting.Count < maxWaiting && !_waiting.Contains(peer))
@@ -26,7 +29,7 @@ internal sealed class SyncSchedule(int maxWaiting = SyncSchedule.DefaultMaxWaiti
         }
     }
 
-    /// <summary>Begins the comparison with the next neighbour; null while one runs, and when the queue is empty.</summary>
+    /// <summary>Dequeues the next neighbor and marks a sync as in progress. Returns null if a sync is already in progress or the queue is empty.</summary>
     public PeerId? Begin()
     {
         if (IsRunning || !_waiting.TryDequeue(out var next))
@@ -38,6 +41,6 @@ internal sealed class SyncSchedule(int maxWaiting = SyncSchedule.DefaultMaxWaiti
         return next;
     }
 
-    /// <summary>The comparison is over.</summary>
+    /// <summary>Marks the current sync as finished.</summary>
     public void End() => IsRunning = false;
 }

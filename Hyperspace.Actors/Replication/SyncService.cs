@@ -4,11 +4,11 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Replication;
 
-/// <summary>Serves comparisons to neighbours, a few at a time.</summary>
-/// <param name="parser">Reads a request.</param>
-/// <param name="isValid">Whether a request keeps the rules.</param>
-/// <param name="answer">Answers one.</param>
-/// <param name="maxConcurrent">Comparisons that are answered at once; others are refused and come again.</param>
+/// <summary>Serves sync requests from neighbors, with a limit on concurrent requests.</summary>
+/// <param name="parser">The request parser.</param>
+/// <param name="isValid">A predicate that validates a request.</param>
+/// <param name="answer">The function that produces the reply to a request.</param>
+/// <param name="maxConcurrent">The maximum number of concurrent requests. Additional requests are rejected, and their senders retry later.</param>
 internal sealed class SyncService<TRequest, TReply>(
     MessageParser<TRequest> parser,
     Predicate<TRequest> isValid,
@@ -18,12 +18,12 @@ internal sealed class SyncService<TRequest, TReply>(
     where TRequest : IMessage<TRequest>
     where TReply : IMessage
 {
-    /// <summary>Each reads a part of a store.</summary>
+    /// <summary>The default limit on concurrent requests. Each request reads part of a store.</summary>
     public const int DefaultMaxConcurrent = 16;
 
     private int _running;
 
-    /// <summary>The handler of the method.</summary>
+    /// <summary>Handles a call to the sync RPC method.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> Serve(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var request = Parse(call.Payload);
@@ -32,7 +32,7 @@ internal sealed class SyncService<TRequest, TReply>(
         {
             if (Interlocked.Increment(ref _running) > maxConcurrent)
             {
-                throw new RpcException(RpcStatus.ResourceExhausted, "Too many comparisons are running; try again later.");
+                throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent sync requests. Try again later.");
             }
 
             reply = await answer(request, cancellationToken).ConfigureAwait(false);
@@ -52,11 +52,11 @@ internal sealed class SyncService<TRequest, TReply>(
             var request = parser.ParseFrom(payload.Span);
             return isValid(request)
                 ? request
-                : throw new RpcException(RpcStatus.InvalidArgument, $"The {typeof(TRequest).Name} names no set, or has too many or malformed ids.");
+                : throw new RpcException(RpcStatus.InvalidArgument, $"Invalid {typeof(TRequest).Name}: the set name is invalid, or the ids are malformed or too many.");
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is no {typeof(TRequest).Name}.", e);
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {typeof(TRequest).Name}.", e);
         }
     }
 }

@@ -2,23 +2,22 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>A claim about what comes of doing something, or what came of it here.</summary>
-/// <param name="Author">Who had the outcome.</param>
-/// <param name="Subject">What was done and for what, as text that is equal when it is the same: goal, tool and parameters.</param>
-/// <param name="Good">Whether it went well.</param>
+/// <summary>An author's claim that an action succeeded or failed. This peer's own outcomes are also represented as claims.</summary>
+/// <param name="Author">The id of the peer that observed the outcome.</param>
+/// <param name="Subject">A key that identifies the action by its goal, tool and parameters.</param>
+/// <param name="Good">Whether the action succeeded.</param>
 internal readonly record struct Claim(string Author, string Subject, bool Good);
 
-/// <summary>Replays others' claims on this peer's own outcomes; pure.</summary>
+/// <summary>Measures how well other authors' claims agree with this peer's outcomes.</summary>
 internal static class Agreement
 {
     /// <summary>
-    /// Per author, on how many of this peer's own subjects the majority of its claims is what happened here. A subject counts
-    /// once, however often either side claims it; one that is undecided on a side does not count. Report it under
-    /// <see cref="ReplaySources.TaskType"/>.
+    /// Counts, for each author, the subjects on which the author's majority claim agrees or disagrees with this peer's outcome. Each subject counts once,
+    /// regardless of the number of claims. A subject that is tied on either side is ignored. Report the result under <see cref="ReplaySources.TaskType"/>.
     /// </summary>
-    /// <param name="self">This peer: its claims are the outcomes that the others' are compared with.</param>
-    /// <param name="claims">Everybody's.</param>
-    /// <returns>An entry per comparable author, ordered by author.</returns>
+    /// <param name="self">This peer's id. This peer's claims are the reference for the comparison.</param>
+    /// <param name="claims">The claims of all authors, including this peer.</param>
+    /// <returns>One entry for each author that shares a subject with this peer, sorted by author.</returns>
     public static IReadOnlyList<Replay> Of(string self, IEnumerable<Claim> claims)
     {
         var balances = claims

@@ -3,19 +3,24 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>One author's experience as opinions.</summary>
-/// <param name="PeerId">The author.</param>
-/// <param name="Signs">Keys and what the author thinks of them, 1 or −1; sorted by key.</param>
+/// <summary>One author's outcomes, reduced to a positive or negative opinion per key.</summary>
+/// <param name="PeerId">The author's peer id.</param>
+/// <param name="Signs">The keys with the author's opinion of each, 1 or −1, sorted by key.</param>
 internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, int Sign)> Signs)
 {
     private const int MaxKeys = 4096;
     private const int MinKeys = 256;
     private const int MaxKeysOfAll = 262_144;
 
-    /// <summary>An author's opinions on at most 4,096 keys, on fewer when there are more authors; the sample of keys is the same for every author.</summary>
-    /// <param name="peerId">The author.</param>
-    /// <param name="opinions">By key (a hash of a capability and a term): more good outcomes than bad (positive), fewer, or as many. Each key once.</param>
-    /// <param name="authors">How many there are to be compared.</param>
+    /// <summary>
+    /// Samples an author's opinions on at most 4,096 keys, or fewer when there are many authors. The same sampling order is used for every author.
+    /// </summary>
+    /// <param name="peerId">The author's peer id.</param>
+    /// <param name="opinions">
+    /// The balance of outcomes for each key (a hash of a capability and a term): positive if most outcomes were good, negative if most were bad, and zero for a
+    /// tie. Keys must be distinct.
+    /// </param>
+    /// <param name="authors">The number of authors that will be compared.</param>
     public static AuthorOpinions Of(string peerId, IEnumerable<KeyValuePair<ulong, int>> opinions, int authors) =>
         new(
             peerId,
@@ -28,7 +33,7 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
             ]
         );
 
-    /// <summary>One to one, and without the order that keys may have (as splitmix64 does).</summary>
+    /// <summary>Scrambles a key with the splitmix64 bijection, which removes any ordering among keys.</summary>
     private static ulong Mixed(ulong key)
     {
         var mixed = (key ^ (key >> 30)) * 0xBF58476D1CE4E5B9;
@@ -38,14 +43,14 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
 }
 
 /// <summary>
-/// Compares authors with each other, for a peer that has few outcomes of its own; pure. Each author has one vote on each other author, with a weight
-/// and whatever its volume. Authors with nearly the same outcomes, which no other author confirms, share one vote.
+/// Compares authors with each other, for use while this peer has few outcomes of its own. Each author casts one weighted vote on every other author, regardless
+/// of how many outcomes it has published. Authors with nearly identical outcomes share a single vote unless other authors confirm them.
 /// </summary>
 internal static class Consensus
 {
     /// <summary>
-    /// Authors that the others are compared with. When there are more, those with the greatest weight, and a random choice of equals, so that an id
-    /// cannot be chosen to be among them.
+    /// The maximum number of voting authors. The authors with the greatest weight are selected. Ties are broken at random, so an attacker cannot get onto the
+    /// jury by choosing a peer id.
     /// </summary>
     public const int MaxJury = 96;
 
@@ -54,14 +59,14 @@ internal static class Consensus
     private const double SureDeviations = 2;
 
     /// <summary>
-    /// How many others confirm each author, and how many contradict it. A vote is how surely two authors' signs agree, from −1 to 1, on the keys that
-    /// both have an opinion of. Authors that are contradicted more than confirmed have no vote. Report the result under
-    /// <see cref="ReplaySources.Consensus"/>.
+    /// Computes how many other authors confirm and contradict each author. A vote, from −1 to 1, is the confidence that two authors agree on the keys that they
+    /// share. Authors that are contradicted more than they are confirmed do not vote. Report the result under <see cref="ReplaySources.Consensus"/>.
     /// </summary>
-    /// <param name="authors">All authors but this peer; each once.</param>
-    /// <param name="random">Chooses the jury, among those that count the same.</param>
-    /// <param name="witnessWeightOf">0 to 1: what an author's word on others counts (<see cref="ITrust.WitnessWeightOf"/>); null:
-    /// everybody's counts in full.</param>
+    /// <param name="authors">The distinct authors, excluding this peer.</param>
+    /// <param name="random">The random number generator that breaks ties when the jury is selected.</param>
+    /// <param name="witnessWeightOf">
+    /// A function that returns the weight of an author's vote, from 0 to 1 (<see cref="ITrust.WitnessWeightOf"/>), or null to give every vote full weight.
+    /// </param>
     public static IReadOnlyList<Replay> Of(IReadOnlyList<AuthorOpinions> authors, Random random, Func<string, double>? witnessWeightOf = null)
     {
         var signs = authors.Select(v => v.Signs).ToArray();
@@ -80,7 +85,7 @@ internal static class Consensus
         return [.. votes.Select((v, i) => Count(v, trustedShares)).Select((tally, i) => new Replay(authors[i].PeerId, tally.For, tally.Against))];
     }
 
-    /// <summary>The weight of each vote: 1, or its share of the one vote of authors with nearly the same outcomes.</summary>
+    /// <summary>Returns each juror's share of a vote: 1, or an equal fraction of the single vote that authors with nearly identical outcomes share.</summary>
     private static double[] Shares(IReadOnlyList<(ulong Key, int Sign)>[] signs, int[] jury, double[][] votes)
     {
         var shares = Enumerable.Repeat(1.0, jury.Length).ToArray();
@@ -90,7 +95,7 @@ internal static class Consensus
             var same = Enumerable.Range(0, jury.Length).Where(j => TensorPrimitives.Dot<float>(sketches[i], sketches[j]) >= NearlyTheSame).ToHashSet();
             var outside = Enumerable.Range(0, jury.Length).Where(j => !same.Contains(j)).Select(j => votes[jury[i]][j]).ToList();
 
-            // Without other authors, agreement is no sign of collusion.
+            // If there are no other authors to compare with, agreement is not evidence of collusion.
             shares[i] = same.Count > 1 && outside.Count > 0 && outside.Sum() <= 0 ? 1.0 / same.Count : 1;
         }
 
@@ -100,7 +105,10 @@ internal static class Consensus
     private static Tally Count(double[] votes, double[] shares) =>
         votes.Zip(shares, (vote, share) => new Tally(Math.Max(0, vote) * share, Math.Max(0, -vote) * share)).Aggregate(default(Tally), (sum, t) => sum + t);
 
-    /// <summary>−1 to 1: the deviation from chance of how often two authors agree, in units of what is surely none. Both are sorted by key.</summary>
+    /// <summary>
+    /// Returns a vote from −1 to 1: how far the agreement of two authors deviates from chance, scaled so that a statistically significant deviation is a full
+    /// vote. Both lists must be sorted by key.
+    /// </summary>
     private static double Vote(IReadOnlyList<(ulong Key, int Sign)> left, IReadOnlyList<(ulong Key, int Sign)> right)
     {
         var (both, agreed) = (0, 0);
@@ -120,7 +128,9 @@ internal static class Consensus
         return both == 0 ? 0 : Math.Clamp(((2 * agreed) - both) / Math.Sqrt(both) / SureDeviations, -1, 1) * Math.Min(1, both / TrustRules.MinEvidence);
     }
 
-    /// <summary>A unit vector of few dimensions whose products are, nearly, the cosines of the authors' signs (count sketch).</summary>
+    /// <summary>
+    /// Creates a count sketch: a low-dimensional unit vector. The dot product of two sketches approximates the cosine similarity of the authors' opinions.
+    /// </summary>
     private static float[] Sketch(IReadOnlyList<(ulong Key, int Sign)> signs)
     {
         var sketch = new float[Dimensions];

@@ -1,19 +1,19 @@
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>The trust table of the reputation actor, for readers on any thread.</summary>
+/// <summary>Provides thread-safe access to the reputation actor's latest trust table.</summary>
 /// <param name="self">This peer's id.</param>
 internal sealed class CurrentTrust(string self) : ITrust
 {
-    // Until the journal is read, there is no provisional trust: an author may be a known liar.
+    // Grant no provisional trust until the journal is recovered, because an author may already be known to lie.
     private volatile Entry _current = new(TrustTable.Of(ReputationState.Empty(self, confirmations: 0), DateTimeOffset.MinValue), 0);
 
     /// <inheritdoc/>
     public long Version => _current.Version;
 
-    /// <summary>Told of each new table; set before the first one.</summary>
+    /// <summary>A callback that is invoked with each new table. Set it before the first update.</summary>
     public Action<TrustTable>? Changed { get; set; }
 
-    /// <summary>The latest table.</summary>
+    /// <summary>The latest trust table.</summary>
     public TrustTable Table => _current.Table;
 
     /// <inheritdoc/>
@@ -31,7 +31,9 @@ internal sealed class CurrentTrust(string self) : ITrust
     /// <inheritdoc/>
     public bool HasNegativeEvidence(string peerId) => _current.Table.HasNegativeEvidence(peerId);
 
-    /// <summary>Replaces the table, unless both are equal. Called by the reputation actor only, and at a member by who follows it.</summary>
+    /// <summary>
+    /// Replaces the table if its values have changed. Called only by the reputation actor or, on a cluster member, by the subscriber to the table's read copy.
+    /// </summary>
     public void Update(TrustTable table)
     {
         if (!table.HasSameValuesAs(_current.Table))

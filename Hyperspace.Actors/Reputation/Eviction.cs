@@ -1,18 +1,18 @@
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// Chooses what is forgotten when memory is full; pure. Ratings of untrusted peers protect nothing, so that made-up peers and ratings displace each
-/// other and not what this peer found out itself.
+/// The eviction policy for reputation data. Ratings from untrusted peers do not protect an entry, so fabricated peers and ratings displace each other and never
+/// this peer's own observations.
 /// </summary>
 internal static class Eviction
 {
-    // By the kind of evidence: others cannot make up this peer's own calls.
+    // Retention priority by kind of evidence. Local calls rank highest, because other peers cannot fabricate them.
     private const int OwnCalls = 4;
     private const int KnownLiar = 3;
     private const int OwnOutcomes = 2;
     private const int TrustedRating = 1;
 
-    /// <summary>The <paramref name="count"/> peers with the least evidence, ties by id.</summary>
+    /// <summary>Returns the <paramref name="count"/> peers with the least evidence. Ties are broken by id.</summary>
     public static IEnumerable<string> Peers(ReputationState state, int count, DateTimeOffset now)
     {
         var trusts = Trusts(state, now);
@@ -25,8 +25,8 @@ internal static class Eviction
     }
 
     /// <summary>
-    /// By ratee, the ratings beyond <paramref name="kept"/>: first those of untrusted raters, then the oldest of the most active raters. This peer's
-    /// own ratings stay.
+    /// Returns the ratings to evict so that <paramref name="kept"/> remain, grouped by rated peer. Ratings from untrusted raters are evicted first, then the
+    /// oldest ratings of the most active raters. This peer's ratings are never evicted.
     /// </summary>
     public static ILookup<string, (string Rater, string ReceiptId)> Ratings(ReputationState state, int kept, DateTimeOffset now)
     {
@@ -66,7 +66,7 @@ internal static class Eviction
             _ when record.Predictions is { Count: > 0 } own => (OwnOutcomes, own.Count),
             _ when record.Ratings.Raters.Keys.Count(trusts) is > 0 and var raters => (TrustedRating, raters),
 
-            // Agreeing with what this peer has published is cheap.
+            // Lowest priority, because it is easy to agree with outcomes that this peer has already published.
             _ => (0, record.Consensus.Count + record.Agreement.Count),
         };
 

@@ -3,10 +3,10 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>Explains the reputation of a peer; pure.</summary>
+/// <summary>Builds a human-readable explanation of a peer's reputation.</summary>
 internal static class Explanations
 {
-    /// <summary>The view of one peer, with a sentence for each kind of evidence that there is.</summary>
+    /// <summary>Creates the reputation view of a peer, with one reason for each kind of evidence that exists.</summary>
     public static ReputationView Of(ReputationState state, TrustTable table, string peerId, DateTimeOffset now)
     {
         var (record, weight) = (state.Of(peerId), table.WeightOf(peerId));
@@ -15,7 +15,7 @@ internal static class Explanations
         List<ReputationReason> reasons = [];
         if (peerId == state.Self)
         {
-            reasons.Add(Reason("quarantine", default, "This is the peer itself: its own outcomes count in full."));
+            reasons.Add(Reason("quarantine", default, "This is the local peer, so its outcomes have full weight."));
             return new ReputationView(peerId, table.ReputationOf(peerId), weight, Quarantined: false, reasons);
         }
 
@@ -25,14 +25,15 @@ internal static class Explanations
                 Reason(
                     "replay",
                     replayed,
-                    $"Its experience would have predicted {replayed.For:0} of {replayed.Count:0} outcomes of this peer ({replayed.For / replayed.Count:P0})."
+                    $"The peer's published outcomes correctly predicted {replayed.For:0} of {replayed.Count:0} local outcomes "
+                        + $"({replayed.For / replayed.Count:P0})."
                 )
             );
         }
 
         if (record.Recent is { Count: > 0 } recent && recent.Upper(2) < 0.5)
         {
-            reasons.Add(Reason("replay", recent, $"Its recent outcomes predict own ones wrongly: {recent.Against:0} of {recent.Count:0}."));
+            reasons.Add(Reason("replay", recent, $"The peer's recent predictions of local outcomes were wrong in {recent.Against:0} of {recent.Count:0} cases."));
         }
 
         if (record.Consensus is { Count: > 0 } consensus)
@@ -41,8 +42,8 @@ internal static class Explanations
                 Reason(
                     "consensus",
                     consensus,
-                    $"Other peers that agree: about {consensus.For:0.#}; that disagree: about {consensus.Against:0.#}. "
-                        + "This counts less the more own outcomes there are."
+                    $"About {consensus.For:0.#} other peers agree with the peer, and about {consensus.Against:0.#} disagree. "
+                        + $"Consensus matters less as local outcomes accumulate."
                 )
             );
         }
@@ -53,8 +54,8 @@ internal static class Explanations
                 Reason(
                     "calls",
                     calls,
-                    $"This peer called it: about {calls.For:0.#} calls went well and {calls.Against:0.#} failed, by its agent's rating where there "
-                        + $"is one, with less weight for older calls; {record.PaidCalls} were paid for."
+                    $"About {calls.For:0.#} calls to the peer succeeded and {calls.Against:0.#} failed; {record.PaidCalls} were paid. "
+                        + $"The local agent's ratings override call results, and older calls have less weight."
                 )
             );
         }
@@ -68,9 +69,9 @@ internal static class Explanations
                     "ratings",
                     ratings,
                     others == 0
-                        ? $"This peer's own agent rated it."
-                        : $"{(own ? "This peer's own agent rated it, and " : "")}{others} {(own ? "more" : "rated it")} with receipts; "
-                            + "each counts at most once, with the weight of its trust here."
+                        ? $"The local agent rated the peer."
+                        : $"{(own ? "The local agent and " : "")}{others} other {(others == 1 ? "peer" : "peers")} with receipts rated the peer. "
+                            + $"Each rater counts at most once and is weighted by trust."
                 )
             );
         }
@@ -81,8 +82,8 @@ internal static class Explanations
                 Reason(
                     "caught",
                     record.SinceLie,
-                    $"On {caught.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)} UTC its outcomes were found to be false. "
-                        + $"Since then it predicted {record.SinceLie.For:0} outcomes and missed {record.SinceLie.Against:0}."
+                    $"The peer's outcomes were found to be false on {caught.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)} "
+                        + $"UTC. Since then it has made {record.SinceLie.For:0} correct and {record.SinceLie.Against:0} incorrect predictions."
                 )
             );
         }
@@ -94,13 +95,13 @@ internal static class Explanations
     private static string Verdict(ReputationState state, PeerExperience record, double earned, double weight) =>
         (earned, weight) switch
         {
-            (> 0, _) => $"Its experience counts with a weight of {weight:0.##}.",
-            (_, > 0) => $"No peer can confirm it yet, so its experience counts with a provisional weight of {weight:0.##}.",
-            _ when record.LiedAt is not null => "Its experience is kept and does not count until it has predicted outcomes well for a while.",
+            (> 0, _) => $"The peer's experience has a weight of {weight:0.##}.",
+            (_, > 0) => $"No other peer can confirm the peer yet, so its experience has a provisional weight of {weight:0.##}.",
+            _ when record.LiedAt is not null => "The peer's experience is stored but ignored until it has predicted outcomes correctly for some time.",
             _ when TrustRules.HasEvidence(record, state.Confirmations) =>
-                "Its experience agrees with outcomes no more often than chance does, so it does not count.",
-            _ => $"It is in quarantine: its experience counts once {TrustRules.MinEvidence:0} own outcomes could be compared, or "
-                + $"{state.Confirmations} independent peers agree with it.",
+                "The peer's experience is ignored, because it agrees with observed outcomes no better than chance.",
+            _ => $"The peer is in quarantine. Its experience will count after it has been compared with {TrustRules.MinEvidence:0} local outcomes, or "
+                + $"after {state.Confirmations} independent peers agree with it.",
         };
 
     private static ReputationReason Reason(string kind, Tally tally, string text) => new(kind, Math.Round(tally.For, 3), Math.Round(tally.Against, 3), text);

@@ -1,32 +1,31 @@
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>
-/// How far peers are trusted here. Reads are safe from any thread and cost a lookup; the values are those of the last decision of the reputation
-/// actor.
-/// </summary>
+/// <summary>This peer's trust in other peers, as last computed by the reputation actor. Reads are thread-safe and cost one lookup.</summary>
 internal interface ITrust
 {
-    /// <summary>Grows whenever a weight or a reputation has changed, so that what was derived from them can be kept until then.</summary>
+    /// <summary>A counter that increases whenever a weight or a reputation changes. Use it to invalidate cached values that depend on trust.</summary>
     long Version { get; }
 
-    /// <summary>0 to 1: what an author's experience weighs here. 0 while it is in quarantine or known to lie; 1 for this peer itself.</summary>
+    /// <summary>
+    /// Returns the weight of an author's experience, from 0 to 1. The weight is 0 for an author that is in quarantine or known to lie, and 1 for this peer.
+    /// </summary>
     double WeightOf(string peerId);
 
     /// <summary>
-    /// 0 to 1: the part of <see cref="WeightOf"/> that an author has earned; 0 when the weight is only provisional, while no peer can confirm the
-    /// author.
+    /// Returns the earned part of <see cref="WeightOf"/>, from 0 to 1. The result is 0 if the weight is only provisional because no peer can confirm the author
+    /// yet.
     /// </summary>
     double EarnedBy(string peerId);
 
     /// <summary>
-    /// 0 to 1: the weight of an author's vote on other authors. As more authors are verified by own outcomes, the others lose this weight, so that
+    /// Returns the weight of an author's vote on other authors, from 0 to 1. Unverified authors lose this weight as local outcomes verify more authors, so
     /// identities that confirm each other gain nothing.
     /// </summary>
     double WitnessWeightOf(string peerId);
 
-    /// <summary>0 to 1: a provider's reputation; 0.5 while nothing is known.</summary>
+    /// <summary>Returns a provider's reputation, from 0 to 1. An unknown provider has a reputation of 0.5.</summary>
     double ReputationOf(string peerId);
 
-    /// <summary>Whether there are failed calls, bad ratings or wrong statements of a peer.</summary>
+    /// <summary>Returns true if the peer has failed calls, negative ratings or false claims on record.</summary>
     bool HasNegativeEvidence(string peerId) => ReputationOf(peerId) != ProviderScore.Unknown;
 }

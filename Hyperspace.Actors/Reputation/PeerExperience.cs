@@ -3,48 +3,53 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>Everything that is known about one other peer; immutable.</summary>
+/// <summary>The immutable evidence that this peer has collected about one other peer.</summary>
 internal sealed record PeerExperience
 {
-    /// <summary>Of a peer that nothing is known about.</summary>
+    /// <summary>The evidence for an unknown peer.</summary>
     public static PeerExperience Empty { get; } = new();
 
-    /// <summary>By source: what was last reported, or the sum of the reports.</summary>
+    /// <summary>The agreement counts by source. Depending on the source, the value is the latest report or the sum of all reports.</summary>
     public ImmutableSortedDictionary<string, Tally> Replays { get; init; } = ImmutableSortedDictionary.Create<string, Tally>(StringComparer.Ordinal);
 
-    /// <summary>Its recent predictions; at most <see cref="TrustRules.RecentWindow"/> outcomes.</summary>
+    /// <summary>The results of the peer's recent predictions, covering at most <see cref="TrustRules.RecentWindow"/> outcomes.</summary>
     public Tally Recent { get; init; }
 
-    /// <summary>When it was found to lie; null: never.</summary>
+    /// <summary>The time when the peer was last found to lie, or null if it never was.</summary>
     public DateTimeOffset? LiedAt { get; init; }
 
-    /// <summary>Its predictions since it was found to lie.</summary>
+    /// <summary>The results of the peer's predictions since it was found to lie.</summary>
     public Tally SinceLie { get; init; }
 
-    /// <summary>This peer's own calls of its tools, faded up to <see cref="CallsAt"/>.</summary>
+    /// <summary>The results of this peer's calls to the other peer's tools, decayed as of <see cref="CallsAt"/>.</summary>
     public Tally Calls { get; init; }
 
-    /// <summary>When <see cref="Calls"/> was last changed.</summary>
+    /// <summary>The time when <see cref="Calls"/> was last updated.</summary>
     public DateTimeOffset CallsAt { get; init; }
 
-    /// <summary>Calls that were paid for, of all time.</summary>
+    /// <summary>The all-time number of paid calls.</summary>
     public long PaidCalls { get; init; }
 
-    /// <summary>Signed ratings by others.</summary>
+    /// <summary>The signed ratings of the peer.</summary>
     public RatingBook Ratings { get; init; } = RatingBook.Empty;
 
-    /// <summary>How its current sums agree with this peer's latest outcomes. An author that copies them agrees, too.</summary>
+    /// <summary>
+    /// The agreement between the peer's current outcome totals in the matrix and the latest local outcomes. An author that copies local outcomes also agrees.
+    /// </summary>
     public Tally Sums => Replays.GetValueOrDefault(ReplaySources.Matrix);
 
-    /// <summary>The same of its runs, over all task types.</summary>
+    /// <summary>The agreement between the peer's runs and local runs, summed over all task types.</summary>
     public Tally Runs => Replays.Where(r => ReplaySources.IsTaskType(r.Key)).Aggregate(default(Tally), (sum, r) => sum + r.Value);
 
-    /// <summary>Both of these, which are about the same outcomes: of what speaks for the peer, and of what speaks against it, the larger.</summary>
+    /// <summary>
+    /// The combination of <see cref="Sums"/> and <see cref="Runs"/>. Both describe the same outcomes, so each count is the maximum of the two instead of their
+    /// sum.
+    /// </summary>
     public Tally Agreement => new(Math.Max(Sums.For, Runs.For), Math.Max(Sums.Against, Runs.Against));
 
     /// <summary>
-    /// How its outcomes predicted this peer's own: by what it had published before them. Sums and runs are about the same outcomes, so these are
-    /// counted once: of what speaks for the peer, and of what speaks against it, the larger of both.
+    /// How well the outcomes that the peer had already published predicted later local outcomes. Matrix totals and runs describe the same outcomes, so each
+    /// count is the maximum of the two instead of their sum.
     /// </summary>
     public Tally Predictions
     {
@@ -60,10 +65,10 @@ internal sealed record PeerExperience
         }
     }
 
-    /// <summary>How its experience agrees with that of the others.</summary>
+    /// <summary>The agreement between the peer's experience and that of other authors.</summary>
     public Tally Consensus => Replays.GetValueOrDefault(ReplaySources.Consensus);
 
-    /// <summary>The record after a new report of a source; pure.</summary>
+    /// <summary>Returns the evidence after a new report from a source.</summary>
     public PeerExperience Replayed(string source, Tally now, DateTimeOffset at)
     {
         var before = Predictions;

@@ -1,14 +1,14 @@
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>A provider's reputation, from 0 to 1; pure.</summary>
+/// <summary>Rules for a provider's reputation score, which ranges from 0 to 1.</summary>
 internal static class ProviderScore
 {
-    /// <summary>Of a peer without ratings and calls.</summary>
+    /// <summary>The reputation of a peer that has no ratings and no calls.</summary>
     public const double Unknown = 0.5;
 
     /// <summary>
-    /// Whether a peer fulfils a minimum reputation. Peers without negative evidence do: else a new peer would never be called and rated, and one good
-    /// call would exclude it.
+    /// Returns true if a peer meets a minimum reputation. Peers without negative evidence always pass. Otherwise a new peer would never be called and rated,
+    /// and a single successful call could exclude it.
     /// </summary>
     public static bool Passes(double reputation, double? least, bool hasNegativeEvidence = true) =>
         least is not { } minimum || !hasNegativeEvidence || reputation == Unknown || reputation >= minimum;

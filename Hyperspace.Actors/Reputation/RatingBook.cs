@@ -3,30 +3,37 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>One rating: a payer rates a call that it has the payee's receipt for.</summary>
-/// <param name="ReceiptId">The paid request: a payment backs one rating.</param>
-/// <param name="Value">−1 to 1.</param>
-/// <param name="Micros">What was paid, in micro-units.</param>
-/// <param name="PaidAt">When the payee signed the receipt.</param>
-/// <param name="Stamp">When the payer signed the rating, as <see cref="Ratings.StampOf"/> encodes it: a later one of the same receipt replaces it.</param>
+/// <summary>A payer's rating of a call, backed by the payee's receipt.</summary>
+/// <param name="ReceiptId">The id of the paid request. Each payment backs one rating.</param>
+/// <param name="Value">The rating, from −1 to 1.</param>
+/// <param name="Micros">The amount paid, in micro-units.</param>
+/// <param name="PaidAt">The time when the payee signed the receipt.</param>
+/// <param name="Stamp">
+/// The time when the payer signed the rating, encoded by <see cref="Ratings.StampOf"/>. A later rating for the same receipt replaces this rating.
+/// </param>
 internal sealed record RatingEntry(string ReceiptId, double Value, ulong Micros, DateTimeOffset PaidAt, ulong Stamp)
 {
-    /// <summary>When the payer signed the rating. It fades from then on, and not from the receipt, whose date the payee chooses.</summary>
+    /// <summary>The time when the payer signed the rating. Decay starts at this time and not at the receipt's time, which the payee controls.</summary>
     public DateTimeOffset RatedAt => Ratings.TimeOf(Stamp);
 
-    /// <summary>Who rates, and which calls.</summary>
+    /// <summary>Whether the rating is automatic or from an agent, and which calls it applies to.</summary>
     public RatingScope Scope { get; init; }
 
-    /// <summary>What the payer's calls of one session share, as hex; empty: the call had no session.</summary>
+    /// <summary>A hex tag that is shared by the payer's calls in one session, or an empty string if the call had no session.</summary>
     public string Session { get; init; } = "";
 
-    /// <summary>Whether it is an agent's rating of many calls. It is kept besides the rating of the call whose receipt came with it.</summary>
+    /// <summary>
+    /// Whether this entry is an agent's rating of multiple calls. Such an entry is stored in addition to the rating of the call whose receipt it carried.
+    /// </summary>
     public bool CoversManyCalls => Scope is RatingScope.OfSession or RatingScope.OfPeer && Micros == 0;
 
-    /// <summary>Of two ratings of a call the greater counts: an agent's, then the later one, then the worse one.</summary>
+    /// <summary>
+    /// The key that decides between two ratings of the same call; the greater key wins. An agent's rating takes precedence, then the later rating, then the
+    /// lower value.
+    /// </summary>
     public (bool, ulong, double) Rank => (Scope != RatingScope.Automatic, Stamp, -Value);
 
-    /// <summary>This rating as one of many calls; null when it is of one call.</summary>
+    /// <summary>This rating as a multi-call entry, or null if it applies to a single call.</summary>
     public RatingEntry? ForManyCalls =>
         Scope switch
         {
@@ -35,39 +42,39 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong Micros,
             _ => null,
         };
 
-    /// <summary>Whether this rating of many calls includes that call.</summary>
+    /// <summary>Returns true if this multi-call rating applies to the given call.</summary>
     public bool Covers(RatingEntry call) => Scope == RatingScope.OfPeer ? Stamp >= call.Stamp : Session == call.Session;
 }
 
 /// <summary>
-/// The ratings of one peer, by rater; immutable. Taking the same ratings in any order, any number of times, gives the same
-/// book as long as at most <see cref="MaxStrangers"/> rate that are not trusted and <see cref="MaxTrusted"/> that are.
+/// The immutable ratings of one peer, by rater. The result is independent of ordering and duplicates, provided that there are at most
+/// <see cref="MaxStrangers"/> untrusted raters and <see cref="MaxTrusted"/> trusted raters.
 /// </summary>
 internal sealed record RatingBook
 {
-    /// <summary>Trusted raters that are remembered; beyond it those who paid least are forgotten.</summary>
+    /// <summary>The maximum number of trusted raters. Beyond this limit, the raters that paid the least are evicted.</summary>
     public const int MaxTrusted = 256;
 
-    /// <summary>Untrusted raters that are remembered: together they have little weight, and identities cost nothing.</summary>
+    /// <summary>The maximum number of untrusted raters. The limit is low because their combined weight is small and identities are free to create.</summary>
     public const int MaxStrangers = 16;
 
-    /// <summary>Ratings of one call per rater, and as many of many calls; beyond it the oldest are forgotten.</summary>
+    /// <summary>The maximum number of single-call ratings, and of multi-call ratings, per rater. Beyond this limit, the oldest ratings are evicted.</summary>
     public const int MaxPerRater = 16;
 
-    /// <summary>What a rater must have paid for its full weight; less counts less.</summary>
+    /// <summary>The amount in micro-units that a rater must have paid to have full weight. Smaller amounts count proportionally less.</summary>
     public const double FullMicros = 1_000_000;
 
-    /// <summary>Nobody rated.</summary>
+    /// <summary>A book with no ratings.</summary>
     public static RatingBook Empty { get; } = new();
 
-    /// <summary>By rater and receipt.</summary>
+    /// <summary>The ratings, by rater and receipt id.</summary>
     public ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, RatingEntry>> Raters { get; init; } =
         ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<string, RatingEntry>>(StringComparer.Ordinal);
 
-    /// <summary>Ratings in it.</summary>
+    /// <summary>The total number of ratings.</summary>
     public int Count => Raters.Values.Sum(entries => entries.Count);
 
-    /// <summary>The book as a snapshot held it.</summary>
+    /// <summary>Restores a book from snapshot data.</summary>
     public static RatingBook Restored(IEnumerable<(string Rater, IEnumerable<RatingEntry> Entries)> raters) =>
         Empty with
         {
@@ -81,11 +88,11 @@ internal sealed record RatingBook
             ),
         };
 
-    /// <summary>The book with one more rating; this one when the rating changes nothing, or would be forgotten at once.</summary>
-    /// <param name="rater">Who rates.</param>
-    /// <param name="entry">How.</param>
-    /// <param name="self">This peer, whose own ratings are never forgotten.</param>
-    /// <param name="trusts">Which raters are trusted.</param>
+    /// <summary>Adds a rating. Returns the same instance if the rating changes nothing or would be evicted immediately.</summary>
+    /// <param name="rater">The rater's peer id.</param>
+    /// <param name="entry">The rating to add.</param>
+    /// <param name="self">This peer's id. Ratings by this peer are never evicted.</param>
+    /// <param name="trusts">A predicate that returns whether a rater is trusted.</param>
     public RatingBook With(string rater, RatingEntry entry, string self, Func<string, bool> trusts)
     {
         var known = Raters.GetValueOrDefault(rater) ?? ImmutableSortedDictionary.Create<string, RatingEntry>(StringComparer.Ordinal);
@@ -112,7 +119,7 @@ internal sealed record RatingBook
         return forgotten.Contains(rater) && !Raters.ContainsKey(rater) ? this : this with { Raters = raters.RemoveRange(forgotten) };
     }
 
-    /// <summary>The book without some ratings.</summary>
+    /// <summary>Returns the book with the given ratings removed.</summary>
     public RatingBook Without(IEnumerable<(string Rater, string ReceiptId)> ratings)
     {
         var raters = Raters.ToBuilder();
@@ -136,11 +143,11 @@ internal sealed record RatingBook
     }
 
     /// <summary>
-    /// The weighted sum of the ratings. Each trusted rater counts at most once, times its weight here; all untrusted raters together count at most a
-    /// quarter.
+    /// Returns the weighted sum of the ratings. Each trusted rater counts at most once, multiplied by its weight. All untrusted raters combined count at most
+    /// 0.25.
     /// </summary>
-    /// <param name="weightOf">0 to 1: a rater's weight; 0 when it is not trusted.</param>
-    /// <param name="now">Older ratings count less.</param>
+    /// <param name="weightOf">A function that returns a rater's weight, from 0 to 1. An untrusted rater has weight 0.</param>
+    /// <param name="now">The current time, used to decay older ratings.</param>
     public Tally Weighed(Func<string, double> weightOf, DateTimeOffset now)
     {
         Tally trusted = default,

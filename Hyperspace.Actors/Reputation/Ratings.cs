@@ -11,29 +11,30 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>A payee's receipt that was verified.</summary>
-/// <param name="Payee">Who was paid and signed it.</param>
-/// <param name="PaidAt">When, by the payee's clock.</param>
-/// <param name="Content">Its payload.</param>
-/// <param name="Bytes">The envelope.</param>
+/// <summary>A verified receipt from a payee.</summary>
+/// <param name="Payee">The id of the peer that was paid and signed the receipt.</param>
+/// <param name="PaidAt">The time of payment, according to the payee's clock.</param>
+/// <param name="Content">The receipt's payload.</param>
+/// <param name="Bytes">The serialized envelope.</param>
 internal sealed record VerifiedReceipt(string Payee, DateTimeOffset PaidAt, ServiceReceipt Content, ReadOnlyMemory<byte> Bytes)
 {
-    /// <summary>The session in which this peer paid; null: none, or it is another peer's.</summary>
+    /// <summary>The session in which this peer paid, or null if there was no session or the receipt belongs to another payer.</summary>
     public string? SessionId { get; init; }
 
     /// <summary>
-    /// 0 to 1: how much the call that was paid for counts against the payee here. First by whether it gave a result, then by the agent's rating.
+    /// How much the paid call counts against the payee on this peer, from 0 to 1. The value is initially based on whether the call succeeded, and an agent's
+    /// rating replaces it.
     /// </summary>
     public double Against { get; init; }
 }
 
-/// <summary>A rating that was verified with its receipt.</summary>
+/// <summary>A rating that was verified together with its receipt.</summary>
 internal sealed record VerifiedRating(string Ratee, string Rater, RatingEntry Entry, SignedEnvelope Envelope) : ISignedRecord;
 
-/// <summary>Seals, validates and reads receipts and ratings. Pure.</summary>
+/// <summary>Signs, validates and parses receipts and ratings. This type does no I/O.</summary>
 public static class Ratings
 {
-    /// <summary>Largest envelope of a rating, in bytes; its receipt is inside.</summary>
+    /// <summary>The maximum size in bytes of a rating's envelope, including the embedded receipt.</summary>
     public const int MaxBytes = 2048;
 
     private const int MaxReceiptBytes = 1024;
@@ -41,19 +42,20 @@ public static class Ratings
     private const int CounterBits = 16;
     private const int SessionTagBytes = 16;
 
-    // An older one counts for next to nothing, and a peer may have forgotten that it counted it before.
+    // An older rating has almost no weight, and a peer may no longer be able to detect it as a duplicate.
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(90);
 
-    // Ahead of what others reject, so that a rating is still taken everywhere when it arrives.
+    // Shorter than the age at which peers reject a rating, so that a new rating is still accepted everywhere when it arrives.
     private static readonly TimeSpan MaxAgeToRate = MaxAge - TimeSpan.FromDays(1);
 
-    // How far payer's and payee's clocks may be apart. Less than the skew that peers accept, so that others whose clocks differ from the payer's
-    // accept the receipt, too.
+    // The maximum clock difference between payer and payee. The value is less than the skew that peers accept, so that peers whose clocks differ from the
+    // payer's also accept the receipt.
     private static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// For the prefix <see cref="Topics.Reputation"/>: on the parent topic or the payee's own. A message that is only untimely is ignored and not
-    /// held against its forwarder: a payee could date receipts so that its customers' neighbours disagree.
+    /// The validator and reader for topics with the prefix <see cref="Topics.Reputation"/>. A rating must arrive on the parent topic or on the payee's topic. A
+    /// message that fails only the time checks is ignored without penalizing its forwarder, because a payee could date receipts so that its customers'
+    /// neighbors disagree about their validity.
     /// </summary>
     internal static RecordTopic<VerifiedRating> Topic { get; } = new(Validate);
 
@@ -65,7 +67,7 @@ public static class Ratings
             : Validation.Accept;
     }
 
-    /// <summary>The receipt that a payee gives for a call. Refers to nothing but the call.</summary>
+    /// <summary>Creates and signs a payee's receipt for a call. The receipt refers only to that call.</summary>
     internal static SignedEnvelope SealReceipt(PeerIdentity payee, PeerId payer, string requestId, string tool, Amount price, HybridTime time) =>
         SignedEnvelope.Seal(
             payee.Keys,
@@ -81,12 +83,14 @@ public static class Ratings
             time
         );
 
-    /// <summary>The payer's rating of the call that the receipt is for.</summary>
-    /// <param name="payer">The receipt's payer.</param>
-    /// <param name="receipt">The receipt.</param>
-    /// <param name="value">−1 to 1.</param>
-    /// <param name="time">Later than those of this receipt's earlier ratings, which it replaces.</param>
-    /// <param name="scope">Who rates, and which calls.</param>
+    /// <summary>Creates and signs the payer's rating of the call that a receipt is for.</summary>
+    /// <param name="payer">The identity of the receipt's payer.</param>
+    /// <param name="receipt">The receipt that backs the rating.</param>
+    /// <param name="value">The rating, from −1 to 1.</param>
+    /// <param name="time">
+    /// The timestamp, which must be later than that of any earlier rating for the receipt. The new rating replaces the earlier ratings.
+    /// </param>
+    /// <param name="scope">Whether the rating is automatic or from an agent, and which calls it applies to.</param>
     internal static SignedEnvelope Seal(
         PeerIdentity payer,
         VerifiedReceipt receipt,
@@ -107,16 +111,15 @@ public static class Ratings
             time
         );
 
-    /// <summary>True when a receipt was signed during a call of this peer, as far as clocks agree, and does not expire.</summary>
+    /// <summary>Returns true if a receipt was signed during the given call, allowing for clock skew, and has no expiry time.</summary>
     internal static bool IsOf(VerifiedReceipt receipt, DateTimeOffset began, DateTimeOffset ended) =>
         receipt.PaidAt >= began - MaxSkew && receipt.PaidAt <= ended + MaxSkew && !Expires(receipt.Bytes);
 
-    /// <summary>True when others will take a rating by this receipt.</summary>
+    /// <summary>Returns true if other peers will still accept a rating that is backed by this receipt.</summary>
     internal static bool IsFresh(VerifiedReceipt receipt, DateTimeOffset now) => now - receipt.PaidAt <= MaxAgeToRate && !Expires(receipt.Bytes);
 
     /// <summary>
-    /// The receipt in an envelope that came from anywhere, whenever it was signed; null and a reason when it does not verify or breaks a
-    /// limit.
+    /// Reads a receipt from an untrusted envelope, regardless of its age. Returns null and sets a reason if the receipt fails verification or exceeds a limit.
     /// </summary>
     internal static VerifiedReceipt? ReadReceipt(ReadOnlyMemory<byte> data, out string reason)
     {
@@ -129,19 +132,19 @@ public static class Ratings
         var payee = envelope.Author.ToString();
         reason = receipt switch
         {
-            _ when !PeerId.TryParse(receipt.Payer, out var payer) || payer.ToString() != receipt.Payer => "the payer is no peer id",
-            _ when receipt.Payer == payee => "the payer is the payee",
-            { RequestId.Length: 0 or > 128 } or { Tool.Length: 0 or > 128 } => "the request and the tool have 1 to 128 characters",
-            { AmountMicro: 0 or > Amount.MaxMicroUnits } => "nothing was paid, or more than there is",
-            _ when !Currency.TryParse(receipt.Currency, out _) => "the currency is not known",
+            _ when !PeerId.TryParse(receipt.Payer, out var payer) || payer.ToString() != receipt.Payer => "the payer is not a valid peer id",
+            _ when receipt.Payer == payee => "the payer and the payee are the same peer",
+            { RequestId.Length: 0 or > 128 } or { Tool.Length: 0 or > 128 } => "the request id and the tool name must each have 1 to 128 characters",
+            { AmountMicro: 0 or > Amount.MaxMicroUnits } => "the amount is zero or exceeds the maximum",
+            _ when !Currency.TryParse(receipt.Currency, out _) => "the currency is unknown",
             _ => "",
         };
         return reason.Length > 0 ? null : new VerifiedReceipt(payee, At(envelope.Time.WallMs), receipt, envelope.Bytes);
     }
 
     /// <summary>
-    /// The rating in an envelope that came from anywhere; null and a reason when it or its receipt does not verify, does not fit the other,
-    /// breaks a limit, or comes too early or too late.
+    /// Reads a rating from an untrusted envelope. Returns null and sets a reason if the rating or its receipt fails verification, exceeds a limit, is too old
+    /// or is dated in the future, or if the two do not match.
     /// </summary>
     internal static VerifiedRating? Read(ReadOnlyMemory<byte> data, DateTimeOffset now, out string reason)
     {
@@ -154,11 +157,11 @@ public static class Ratings
         return reason.Length > 0 ? null : verified;
     }
 
-    /// <summary>The rating, whenever it and its receipt were signed.</summary>
+    /// <summary>Reads a rating without checking when the rating and its receipt were signed.</summary>
     private static VerifiedRating? Read(ReadOnlyMemory<byte> data, out string reason) =>
         Open(data, MaxBytes, EnvelopeTypes.Rating, out reason) is { } envelope ? Read(envelope, out reason) : null;
 
-    /// <summary>The ratings that neighbours keep equal.</summary>
+    /// <summary>Creates the definition of the replicated set of ratings.</summary>
     internal static ReplicatedSet Set(Akka.Actor.IActorRef consumer) =>
         new("ratings", Topics.Reputation, MaxAge, Fits, new GossipRate(PerTrusted: 20, PerStranger: 4), consumer);
 
@@ -179,9 +182,9 @@ public static class Ratings
 
         reason = rating switch
         {
-            { Value: < -Scale or > Scale } => $"a rating is -{Scale} to {Scale}",
-            _ when receipt.Content.Payer != envelope.Author.ToString() => "the receipt is of another payer",
-            _ when Expires(envelope.Bytes) || Expires(receipt.Bytes) => "it expires, which ratings and receipts don't",
+            { Value: < -Scale or > Scale } => $"the rating must be between -{Scale} and {Scale}",
+            _ when receipt.Content.Payer != envelope.Author.ToString() => "the receipt belongs to a different payer",
+            _ when Expires(envelope.Bytes) || Expires(receipt.Bytes) => "ratings and receipts must not have an expiry time",
             _ => "",
         };
         return reason.Length > 0
@@ -198,37 +201,40 @@ public static class Ratings
             );
     }
 
-    /// <summary>Why a rating can't be taken now, though it may be elsewhere or at another time; empty when it can.</summary>
+    /// <summary>
+    /// Returns the reason that a rating's timestamps are unacceptable now, or an empty string if they are acceptable. The same rating may be acceptable on
+    /// another peer or at another time.
+    /// </summary>
     private static string Untimely(VerifiedRating verified, DateTimeOffset now) =>
         verified.Entry switch
         {
-            { PaidAt: var paid, RatedAt: var rated } when (paid > rated ? paid : rated) > now + SignedEnvelope.MaxClockSkew => "it is from the future",
-            { PaidAt: var paid } when now - paid > MaxAge => $"it is over {MaxAge.TotalDays:0} days old",
+            { PaidAt: var paid, RatedAt: var rated } when (paid > rated ? paid : rated) > now + SignedEnvelope.MaxClockSkew => "the rating or its receipt is dated in the future",
+            { PaidAt: var paid } when now - paid > MaxAge => $"the receipt is more than {MaxAge.TotalDays:0} days old",
             _ => "",
         };
 
-    /// <summary>How a rating is remembered.</summary>
+    /// <summary>Creates the entry under which a rating is stored.</summary>
     internal static RatingEntry EntryOf(VerifiedReceipt receipt, double value, HybridTime time) =>
         new(receipt.Content.RequestId, value, receipt.Content.AmountMicro, receipt.PaidAt, StampOf(time));
 
-    /// <summary>Tells a payer's calls of one session from its others, and nothing of the session.</summary>
+    /// <summary>Computes a tag that groups a payer's calls by session without revealing the session id.</summary>
     private static ReadOnlySpan<byte> TagOf(string session) =>
         SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace-session:" + session)).AsSpan(0, SessionTagBytes);
 
-    /// <summary>A hybrid time in one number, in the same order.</summary>
+    /// <summary>Encodes a hybrid time as a single number with the same sort order.</summary>
     internal static ulong StampOf(HybridTime time) => (time.WallMs << CounterBits) | Math.Min(time.Counter, (1u << CounterBits) - 1);
 
-    /// <summary>The time that a stamp was made of, to the millisecond.</summary>
+    /// <summary>Decodes the time of a stamp, with millisecond precision.</summary>
     internal static DateTimeOffset TimeOf(ulong stamp) => At(stamp >> CounterBits);
 
     private static DateTimeOffset At(ulong wallMs) => DateTimeOffset.FromUnixTimeMilliseconds((long)wallMs);
 
-    /// <summary>Opens an envelope as of the time of its signature. That time is validated separately, since clocks differ.</summary>
+    /// <summary>Opens an envelope as of its signing time. That time is validated separately, because clocks differ between peers.</summary>
     private static SignedEnvelope? Open(ReadOnlyMemory<byte> data, int maxBytes, string type, out string reason)
     {
         if (data.Length > maxBytes)
         {
-            reason = $"it is over {maxBytes} bytes";
+            reason = $"the envelope exceeds {maxBytes} bytes";
             return null;
         }
 
@@ -239,14 +245,14 @@ public static class Ratings
 
         if (envelope.Type != type || !IsMessage(envelope))
         {
-            reason = $"it is no {type}";
+            reason = $"the envelope is not a valid {type}";
             return null;
         }
 
         return envelope;
     }
 
-    // A payee's receipt that expires would do so before its payer's rating has arrived.
+    // A payee could otherwise issue a receipt that expires before the payer's rating arrives.
     private static bool Expires(ReadOnlyMemory<byte> envelope) => Envelope.Parser.ParseFrom(envelope.Span).ExpiresMs != 0;
 
     private static bool IsMessage(SignedEnvelope envelope)

@@ -13,8 +13,8 @@ using Hyperspace.Contracts.Transport;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// Remembers calls, ratings and agreement of other peers, derives <see cref="CurrentTrust"/> from them, and gossips ratings of paid calls.
-/// Persistent; one per process.
+/// Records calls to other peers, their ratings and their agreement with local outcomes, and derives <see cref="CurrentTrust"/> from that evidence. This
+/// persistent actor also publishes ratings of paid calls by gossip. There is one instance per process.
 /// </summary>
 internal sealed class ReputationActor : JournaledActor, IWithTimers
 {
@@ -74,15 +74,15 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         Command<GossipBatch>(OnGossip);
         Command<TrustUpdateDue>(_ => UpdateTrust());
         Command<GossipPublished>(_ => { });
-        Command<Refusal>(refusal => Log.Warning("Gossip refused a message about ratings: {0}", refusal.Message));
+        Command<Refusal>(refusal => Log.Warning("Gossip rejected a rating message: {0}", refusal.Message));
     }
 
     private PeerReputation ReputationOf(string peerId) =>
         new(peerId, _current.Table.ReputationOf(peerId), _state.Of(peerId).LiedAt is not null && _current.Table.EarnedBy(peerId) == 0);
 
-    /// <summary>The refusal while the journal cannot be written.</summary>
+    /// <summary>The refusal that is returned while the journal is not writable.</summary>
     public static Refusal JournalFailed { get; } =
-        new(ErrorCodes.JournalFailed, "The rating could not be journalled; check the disk, or the database, and try again.");
+        new(ErrorCodes.JournalFailed, "Failed to persist the rating. Check the disk or the database, then try again.");
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -96,7 +96,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(TrustUpdateInterval), TrustUpdateDue.Instance, TrustUpdateInterval);
     }
 
-    /// <summary>The first report of a source counts at once; of a burst, the last one does a moment later.</summary>
+    /// <summary>Throttles reports per source. The first report is applied immediately, and the last report of a burst is applied after a short delay.</summary>
     private void OnReplayed(ReputationCommands.Replayed command)
     {
         _replays[command.Source] = command with { Replays = [.. command.Replays.Take(MaxReplays)] };
@@ -129,7 +129,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>The first call is written at once; those of a burst share commits.</summary>
+    /// <summary>Persists the first call immediately and batches the calls of a burst into shared commits.</summary>
     private void OnCalled(ReputationCommands.Called command)
     {
         _calls.Add(command);
@@ -139,7 +139,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>For commands whose answers depend on all calls before them.</summary>
+    /// <summary>Registers a handler that runs after all pending calls are persisted, for commands whose replies depend on those calls.</summary>
     private void CommandAfterCalls<T>(Action<T> handler) => Command<T>(command => PersistCalls(Sender, () => handler(command)));
 
     private void PersistCalls(IActorRef replyTo, Action then)

@@ -3,36 +3,36 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>What the journal of reputation holds.</summary>
+/// <summary>An event in the reputation journal.</summary>
 internal interface IReputationEvent
 {
-    /// <summary>When it happened here.</summary>
+    /// <summary>The local time at which the event occurred.</summary>
     DateTimeOffset At { get; }
 }
 
-/// <summary>A source reported again; only authors whose counts have changed.</summary>
+/// <summary>A source reported new agreement counts. The event contains only the authors whose counts changed.</summary>
 internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Replays, DateTimeOffset At) : IReputationEvent;
 
-/// <summary>A call of this peer ended.</summary>
-/// <param name="PeerId">The provider.</param>
-/// <param name="Ok">Whether it gave a result.</param>
-/// <param name="Paid">Whether it was paid.</param>
-/// <param name="At">When it ended.</param>
-/// <param name="Receipt">Its receipt, verified; null: none.</param>
+/// <summary>An outgoing call finished.</summary>
+/// <param name="PeerId">The provider's peer id.</param>
+/// <param name="Ok">Whether the call returned a result.</param>
+/// <param name="Paid">Whether the call was paid for.</param>
+/// <param name="At">The time when the call finished.</param>
+/// <param name="Receipt">The verified receipt, or null if there is none.</param>
 internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, VerifiedReceipt? Receipt) : IReputationEvent;
 
-/// <summary>A rating that verified was taken into the book.</summary>
-/// <param name="Ratee">The payee.</param>
-/// <param name="Rater">The payer.</param>
+/// <summary>A verified rating was added to the rating book.</summary>
+/// <param name="Ratee">The peer id of the payee that was rated.</param>
+/// <param name="Rater">The peer id of the payer that gave the rating.</param>
 /// <param name="Entry">The rating.</param>
-/// <param name="At">When it came in.</param>
+/// <param name="At">The time when the rating was received.</param>
 internal sealed record RatingAccepted(string Ratee, string Rater, RatingEntry Entry, DateTimeOffset At) : IReputationEvent
 {
     /// <summary>
-    /// Which of this peer's own calls the agent rates, in place of whether they gave a result; <see cref="RatingScope.Automatic"/>: on none.
+    /// The outgoing calls whose recorded results the local agent's rating replaces. <see cref="RatingScope.Automatic"/> means that no result is replaced.
     /// </summary>
     public RatingScope Scope { get; init; }
 
-    /// <summary>The request or the session that was rated; null: neither.</summary>
+    /// <summary>The id of the rated request or session, or null if the rating applies to neither.</summary>
     public string? RatedId { get; init; }
 }

@@ -10,24 +10,23 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>Wires reputation into a peer.</summary>
+/// <summary>Extension methods that add reputation tracking to a peer.</summary>
 public static class ReputationExtensions
 {
     private const string CopyName = "trust";
     private static readonly TimeSpan CopyPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Adds <see cref="ITrust"/>, which everyone may read.</summary>
+    /// <summary>Registers <see cref="ITrust"/> as a service that any component can read.</summary>
     public static IServiceCollection AddTrust(this IServiceCollection services) =>
         services
             .AddSingleton(s => new CurrentTrust(s.GetRequiredService<PeerIdentity>().PeerId.ToString()))
             .AddSingleton<ITrust>(s => s.GetRequiredService<CurrentTrust>());
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Reputation"/>. Call it after the engine and after <see cref="ActorKeys.Gossip"/> is
-    /// registered. Needs <see cref="AddTrust"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and
-    /// <see cref="PeerOptions"/> among the services. Set <see cref="Ratings.Topic"/> on the mesh for
-    /// <see cref="Contracts.Topics.Reputation"/>.
+    /// Registers <see cref="ActorKeys.Reputation"/>. Call this method after the engine is configured and <see cref="ActorKeys.Gossip"/> is registered. Requires
+    /// <see cref="AddTrust"/> and the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and <see cref="PeerOptions"/>.
+    /// Also register <see cref="Ratings.Topic"/> on the mesh for <see cref="Contracts.Topics.Reputation"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithReputation(this AkkaConfigurationBuilder builder) =>
         builder
@@ -56,7 +55,7 @@ public static class ReputationExtensions
                         system.ActorOf(Supervision.RestartAfterStop(actor, "peers", ReputationActor.JournalFailed), "reputation")
                     );
 
-                    // It writes the calls that wait before it answers.
+                    // The actor persists its pending calls before it replies, so this query flushes them.
                     CoordinatedShutdown
                         .Get(system)
                         .AddTask(CoordinatedShutdown.PhaseBeforeClusterShutdown, "write-reputation", async () =>
@@ -68,7 +67,9 @@ public static class ReputationExtensions
             )
             .WaitForRecovery<ActorKeys.Reputation>(new ReputationCommands.Get(""), "no peer is trusted");
 
-    /// <summary>At a member of a cluster: keeps <see cref="ITrust"/> up with the gateway's, a second behind. Needs <see cref="AddTrust"/>.</summary>
+    /// <summary>
+    /// Keeps <see cref="ITrust"/> on a cluster member in sync with the gateway, with a delay of about one second. Requires <see cref="AddTrust"/>.
+    /// </summary>
     internal static AkkaConfigurationBuilder WithTrustCopy(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, _, resolver) =>

@@ -6,21 +6,21 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>A snapshot of what this peer knows; <see cref="Restore"/> is the inverse.</summary>
+/// <summary>A snapshot of the reputation state. Use <see cref="Restore"/> to convert it back.</summary>
 internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerExperience> Peers, IReadOnlyList<VerifiedReceipt> Receipts)
 {
-    /// <summary>What the state holds.</summary>
+    /// <summary>Creates a snapshot of the state.</summary>
     public static ReputationSnapshot Of(ReputationState state) => new(state.Peers, state.Receipts);
 
-    /// <summary>The state, of a peer of that id and with these options.</summary>
+    /// <summary>Restores the state. <paramref name="empty"/> provides the peer id and the options.</summary>
     public ReputationState Restore(ReputationState empty) =>
         Receipts.Aggregate(Peers.Aggregate(empty, (state, p) => state.Restored(p.Key, p.Value)), (state, receipt) => state.WithReceipt(receipt));
 }
 
-/// <summary>How the records of <see cref="IReputationEvent"/> and their snapshot are journalled.</summary>
+/// <summary>The journal serialization of <see cref="IReputationEvent"/> records and of the reputation snapshot.</summary>
 internal static class ReputationJournal
 {
-    /// <summary>Every event, and the snapshot.</summary>
+    /// <summary>The journal format for all reputation events and the snapshot.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<ReplaysUpdated, ReplaysTakenV1>(
@@ -146,12 +146,12 @@ internal static class ReputationJournal
 
     private static DateTimeOffset At(long ticks) => new(ticks, TimeSpan.Zero);
 
-    /// <summary>A receipt that was verified before it was journalled.</summary>
+    /// <summary>Reads a receipt that was verified before it was persisted.</summary>
     private static VerifiedReceipt Receipt(ByteString envelope, string sessionId) =>
         Ratings.ReadReceipt(envelope.Memory, out var reason) is { } receipt
             ? receipt with
             {
                 SessionId = sessionId.Length > 0 ? sessionId : null,
             }
-            : throw new InvalidDataException($"The journal holds a receipt that does not verify ({reason}); restore the data directory from a copy.");
+            : throw new InvalidDataException($"The journal contains a receipt that fails verification ({reason}). Restore the data directory from a backup.");
 }

@@ -1,14 +1,14 @@
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>How much the reputation remembers.</summary>
+/// <summary>The limits on the amount of reputation data that a peer retains.</summary>
 internal static class ReputationLimits
 {
-    /// <summary>Peers that are remembered; those with the least evidence are forgotten first.</summary>
+    /// <summary>The maximum number of tracked peers. Peers with the least evidence are evicted first.</summary>
     public const int Peers = 10_000;
 
-    /// <summary>Ratings that are remembered, of all peers together.</summary>
+    /// <summary>The maximum number of ratings for all peers combined.</summary>
     public const int Ratings = 16_384;
 
-    /// <summary>Receipts of this peer's own payments that are held to rate by; the oldest are forgotten.</summary>
+    /// <summary>The maximum number of receipts for this peer's payments that are retained to back ratings. The oldest receipts are evicted first.</summary>
     public const int Receipts = 512;
 }

@@ -6,15 +6,14 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// What this peer knows about the others; immutable and pure. <see cref="TrustTable"/> is derived from it. Bounded: beyond <see
-/// cref="ReputationLimits.Peers"/> and
-/// <see cref="ReputationLimits.Ratings"/> what has the least evidence is forgotten (<see cref="Eviction"/>).
+/// The immutable evidence that this peer has about other peers, from which <see cref="TrustTable"/> is derived. When <see cref="ReputationLimits.Peers"/> or
+/// <see cref="ReputationLimits.Ratings"/> is exceeded, the entries with the least evidence are evicted (see <see cref="Eviction"/>).
 /// </summary>
 internal sealed class ReputationState
 {
     private const string OwnRatingId = "own";
 
-    // Many are forgotten at once, since all of them have to be ranked.
+    // Evict in batches, because each eviction ranks all ratings.
     private const int RatingsAfterEviction = ReputationLimits.Ratings / 8 * 7;
     private readonly ImmutableDictionary<string, PeerExperience> _peers;
     private readonly int _ratings;
@@ -29,29 +28,31 @@ internal sealed class ReputationState
         _receipts = receipts;
     }
 
-    /// <summary>This peer's id: it trusts itself, and does not rate itself.</summary>
+    /// <summary>This peer's id. A peer always trusts itself and never rates itself.</summary>
     public string Self { get; }
 
-    /// <summary>Trusted peers that there must be before unconfirmed ones are put into quarantine.</summary>
+    /// <summary>The number of trusted peers that must exist before unconfirmed peers are quarantined.</summary>
     public int Confirmations { get; }
 
-    /// <summary>What is known, by peer.</summary>
+    /// <summary>The evidence, by peer id.</summary>
     public IReadOnlyDictionary<string, PeerExperience> Peers => _peers;
 
-    /// <summary>Receipts of this peer's own payments, oldest first.</summary>
+    /// <summary>The receipts for this peer's payments, oldest first.</summary>
     public ImmutableList<VerifiedReceipt> Receipts => _receipts.OldestFirst;
 
-    /// <summary>Nothing is known.</summary>
+    /// <summary>Creates a state with no evidence.</summary>
     public static ReputationState Empty(string self, int confirmations) =>
         new(self, confirmations, ImmutableDictionary.Create<string, PeerExperience>(StringComparer.Ordinal), 0, HeldReceipts.None);
 
-    /// <summary>What is known about a peer.</summary>
+    /// <summary>Returns the evidence about a peer, which is empty for an unknown peer.</summary>
     public PeerExperience Of(string peerId) => _peers.GetValueOrDefault(peerId) ?? PeerExperience.Empty;
 
-    /// <summary>Whether a peer has earned any trust.</summary>
+    /// <summary>Returns true if a peer has earned any trust.</summary>
     public bool Trusts(string peerId, DateTimeOffset now) => peerId == Self || TrustRules.Raw(Of(peerId), Confirmations, now) > 0;
 
-    /// <summary>The authors whose counts have changed, without those that would be forgotten at once; null when there are none.</summary>
+    /// <summary>
+    /// Returns an event with the authors whose counts changed, or null if there are none. Authors that would be evicted immediately are omitted.
+    /// </summary>
     public ReplaysUpdated? Decide(ReputationCommands.Replayed command, DateTimeOffset now)
     {
         var changed = command
@@ -69,7 +70,7 @@ internal sealed class ReputationState
         return changed.Count > 0 ? new ReplaysUpdated(command.Source, changed, now) : null;
     }
 
-    /// <summary>The authors' counts with the added ones; null when nothing changes.</summary>
+    /// <summary>Returns an event that adds new prediction results to the authors' counts, or null if nothing changes.</summary>
     public ReplaysUpdated? Decide(ReputationCommands.Predicted command, DateTimeOffset now)
     {
         var source = ReplaySources.Predictions(command.Source);
@@ -80,7 +81,10 @@ internal sealed class ReputationState
         return Decide(new ReputationCommands.Replayed(source, [.. sums]), now);
     }
 
-    /// <summary>The call; null when it was of this peer itself. A receipt that is not of this payment, its amount and its time is left out.</summary>
+    /// <summary>
+    /// Returns the event for a finished call, or null if this peer called itself. The receipt is omitted unless it matches the payment's parties, amount and
+    /// time.
+    /// </summary>
     public CallRecorded? Decide(ReputationCommands.Called command, DateTimeOffset now)
     {
         var receipt = command.Paid?.Receipt is { } bytes ? Ratings.ReadReceipt(bytes, out _) : null;
@@ -101,7 +105,7 @@ internal sealed class ReputationState
             );
     }
 
-    /// <summary>As above, for calls in a row: a receipt counts once among them, too.</summary>
+    /// <summary>Returns the events for a batch of finished calls. A receipt that occurs more than once in the batch counts only once.</summary>
     public IReadOnlyList<CallRecorded> Decide(IEnumerable<ReputationCommands.Called> commands, DateTimeOffset now)
     {
         var (state, calls) = (this, new List<CallRecorded>());
@@ -118,8 +122,8 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// The rating; null when it changes nothing, when its rater rates itself or this peer, or when memory is full and neither rater nor ratee is
-    /// known.
+    /// Returns the event for a received rating. Returns null if the rating changes nothing, if the rater rates itself or this peer, or if the peer limit is
+    /// reached and an untrusted rater rates an unknown peer.
     /// </summary>
     public RatingAccepted? Decide(VerifiedRating verified, DateTimeOffset now) =>
         verified.Rater == verified.Ratee
@@ -130,12 +134,12 @@ internal sealed class ReputationState
             : new RatingAccepted(verified.Ratee, verified.Rater, verified.Entry, now);
 
     /// <summary>
-    /// This peer's own ratings, which count here in full whatever was paid; and the receipts with which they are gossiped, at most one per peer and
-    /// none that others would reject as too old.
+    /// Returns the events for the local agent's rating, which has full weight on this peer regardless of the amount paid. Also returns the receipts with which
+    /// to publish the rating: at most one per peer, excluding receipts that other peers would reject as too old.
     /// </summary>
-    /// <param name="command">Whom and how.</param>
-    /// <param name="stamp">The rating's, greater than all before.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="command">The rating request.</param>
+    /// <param name="stamp">The rating's stamp, which must be greater than all earlier stamps.</param>
+    /// <param name="now">The current time.</param>
     public (IReadOnlyList<RatingAccepted> Events, IReadOnlyList<VerifiedReceipt> Receipts, Refusal? Refusal) Decide(
         ReputationCommands.Rate command,
         ulong stamp,
@@ -144,17 +148,17 @@ internal sealed class ReputationState
     {
         if (new[] { command.PeerId, command.SessionId?.Value, command.RequestId }.Count(given => given is not null) != 1)
         {
-            return Refused("Give exactly one of peerId, sessionId and requestId.");
+            return Refused("Specify exactly one of peerId, sessionId and requestId.");
         }
 
         if (double.IsNaN(command.Value) || command.Value is < -1 or > 1)
         {
-            return Refused("value is -1 (bad) to 1 (good).");
+            return Refused("Invalid value: expected a number from -1 (bad) to 1 (good).");
         }
 
         if (command.PeerId == Self)
         {
-            return Refused("A peer does not rate itself.");
+            return Refused("A peer cannot rate itself.");
         }
 
         var receipts = Receipts
@@ -164,7 +168,7 @@ internal sealed class ReputationState
             .ToList();
         var peers = command.PeerId is { } named ? [named] : receipts.ConvertAll(r => r.Payee);
         return peers.Count == 0
-            ? Refused("No receipt of such a payment is held; rate the provider by its peerId.")
+            ? Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.")
             : (
                 peers.ConvertAll(p => new RatingAccepted(p, Self, new RatingEntry(OwnRatingId, command.Value, (ulong)RatingBook.FullMicros, now, stamp), now)
                 {
@@ -179,13 +183,13 @@ internal sealed class ReputationState
             ([], [], new Refusal(ErrorCodes.InvalidParams, message));
     }
 
-    /// <summary>Which calls the agent rates.</summary>
+    /// <summary>Returns the scope of calls that a rating request applies to.</summary>
     public static RatingScope ScopeOf(ReputationCommands.Rate command) =>
         command.PeerId is not null ? RatingScope.OfPeer
         : command.SessionId is not null ? RatingScope.OfSession
         : RatingScope.OfCall;
 
-    /// <summary>The state after an event.</summary>
+    /// <summary>Returns the state after applying an event.</summary>
     public ReputationState Apply(IReputationEvent e) =>
         (
             e switch
@@ -203,14 +207,14 @@ internal sealed class ReputationState
                     )
                     .WithReceipt(call.Receipt is { } receipt ? receipt with { Against = call.Ok ? 0 : 1 } : null),
                 RatingAccepted rating => With(rating.Ratee, p => Rated(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
-                _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Not an event of reputation."),
+                _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
             }
         ).Bounded(e.At);
 
-    /// <summary>The state with a peer's record as a snapshot held it.</summary>
+    /// <summary>Returns the state with a peer's evidence restored from a snapshot.</summary>
     public ReputationState Restored(string peerId, PeerExperience record) => With(peerId, _ => record);
 
-    /// <summary>The state with one more receipt, if there is one.</summary>
+    /// <summary>Returns the state with a receipt added, or the same instance if the receipt is null.</summary>
     public ReputationState WithReceipt(VerifiedReceipt? receipt) =>
         receipt is null ? this : new ReputationState(Self, Confirmations, _peers, _ratings, _receipts.With(receipt));
 
@@ -223,7 +227,7 @@ internal sealed class ReputationState
             _ => false,
         };
 
-    /// <summary>The agent's rating of calls replaces whether they gave a result.</summary>
+    /// <summary>Replaces the recorded results of the rated calls with the local agent's rating.</summary>
     private ReputationState ApplyToCalls(RatingAccepted rating)
     {
         if (rating.Scope == RatingScope.Automatic)
@@ -242,7 +246,7 @@ internal sealed class ReputationState
             }
         }
 
-        // A rating of a peer is of all its calls, also those without a receipt.
+        // A rating of a peer applies to all calls to that peer, including calls without a receipt.
         moved =
             rating.Scope == RatingScope.OfPeer
                 ? (record.Calls.Count * against) - record.Calls.Against
@@ -252,12 +256,15 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Resets authors that a report does not name. Only for recent outcomes: there an author is left out when it published nothing recently.
-    /// Elsewhere it is left out when it cannot be compared any more, and its counts stay valid.
+    /// Returns zero counts that reset the authors that a report omits. This applies only to the source for recent outcomes, which omits authors that have
+    /// published nothing recently. Other sources omit authors that can no longer be compared, and those authors' counts remain valid.
     /// </summary>
     private IEnumerable<Replay> Ended(string source) => _peers.Where(p => p.Value.Replays.ContainsKey(source)).Select(p => new Replay(p.Key, 0, 0));
 
-    /// <summary>Otherwise the payee would decide the weight of its customers' ratings.</summary>
+    /// <summary>
+    /// Returns true if a receipt matches the currency, amount and time of the actual payment. Without this check, a payee could control the weight of its
+    /// customers' ratings.
+    /// </summary>
     private static bool IsTrue(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
     {
         var amount = receipt.Content.AmountMicro;

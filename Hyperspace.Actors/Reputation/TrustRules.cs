@@ -2,25 +2,25 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>From evidence to weights; pure. Reasons for the figures: docs/decisions, ADR-0023.</summary>
+/// <summary>The rules that convert evidence to trust weights. For the rationale behind the constants, see docs/decisions, ADR-0023.</summary>
 internal static class TrustRules
 {
-    /// <summary>Outcomes that must have been compared before anything counts.</summary>
+    /// <summary>The minimum number of compared outcomes before an author's evidence counts.</summary>
     public const double MinEvidence = 8;
 
-    /// <summary>This many own outcomes weigh as much as the consensus of the others.</summary>
+    /// <summary>The number of local outcomes that carry as much weight as the consensus of other authors.</summary>
     public const double PriorStrength = 16;
 
-    /// <summary>Outcomes that count as recent.</summary>
+    /// <summary>The number of latest outcomes that count as recent.</summary>
     public const double RecentWindow = 64;
 
-    /// <summary>The weight of an unconfirmed author while too few peers are trusted to confirm any.</summary>
+    /// <summary>The weight of an unconfirmed author while there are too few trusted peers to confirm any author.</summary>
     public const double Provisional = 0.25;
 
-    /// <summary>How long a peer that was found to lie takes to regain its full weight, once it predicts outcomes well.</summary>
+    /// <summary>The time that a peer needs to regain its full weight after it was found to lie, provided that it predicts outcomes well.</summary>
     public static readonly TimeSpan RecoveryTime = TimeSpan.FromDays(1);
 
-    /// <summary>Own calls and ratings count half after this time.</summary>
+    /// <summary>The time after which local calls and ratings have decayed to half of their weight.</summary>
     public static readonly TimeSpan HalfLife = TimeSpan.FromDays(30);
 
     private const double Z = 1;
@@ -29,10 +29,13 @@ internal static class TrustRules
     private const double MinEvidenceToRecover = 64;
     private const double MinReference = 0.1;
 
-    /// <summary>What remains of evidence after a time.</summary>
+    /// <summary>Returns the fraction of its weight that evidence retains at the given age.</summary>
     public static double Faded(TimeSpan age) => Math.Pow(0.5, Math.Max(0, age / HalfLife));
 
-    /// <summary>Whether a peer predicts own outcomes worse than chance with high confidence: by all its sums or runs, or by recent ones.</summary>
+    /// <summary>
+    /// Returns true if, with high confidence, a peer predicts local outcomes worse than chance. The test covers the peer's matrix totals, its runs and its
+    /// recent outcomes.
+    /// </summary>
     public static bool IsLying(PeerExperience record)
     {
         var watched = record.LiedAt is null ? record.Recent : record.SinceLie.AtMost(RecentWindow);
@@ -43,35 +46,40 @@ internal static class TrustRules
             );
     }
 
-    /// <summary>Whether an author has predicted enough own outcomes, and more rightly than wrongly.</summary>
+    /// <summary>Returns true if an author has predicted enough local outcomes, and most of the predictions were correct.</summary>
     public static bool IsVerified(PeerExperience record) => record.Predictions.Count >= MinEvidence && record.Predictions.For > record.Predictions.Against;
 
     /// <summary>
-    /// 0 to 1: the weight of votes of authors that own outcomes do not verify. 1 while no author is verified; 0 once twice as many are, by weight, as
-    /// it takes to confirm an author.
+    /// Returns the vote weight, from 0 to 1, of authors that local outcomes have not verified. The weight is 1 while no author is verified. It falls to 0 when
+    /// the total weight of verified authors is twice the number of required confirmations.
     /// </summary>
     public static double OtherWitnesses(double verified, int confirmations) => Math.Clamp(1 - (verified / (2 * Math.Max(1, confirmations))), 0, 1);
 
-    /// <summary>True when there is enough to go by: own outcomes, or enough independent others that had the same.</summary>
+    /// <summary>
+    /// Returns true if there is enough evidence to judge an author, either from local outcomes or from enough independent authors that agree.
+    /// </summary>
     public static bool HasEvidence(PeerExperience record, int confirmations) =>
         record.Predictions.Count >= MinEvidence || record.Agreement.Count >= MinEvidence || IsConfirmed(record, confirmations);
 
     /// <summary>
-    /// The weight of an agreement: half for an author that only agrees with outcomes that it could have copied, and that no other author confirms.
+    /// Returns the factor that is applied to an author's agreement. The factor is 0.5 for an unconfirmed author that agrees only with outcomes that it could
+    /// have copied, and 1 otherwise.
     /// </summary>
     public static double Proven(PeerExperience record, int confirmations) => IsVerified(record) || IsConfirmed(record, confirmations) ? 1 : 0.5;
 
-    /// <summary>Whether enough others confirm an author, and more than contradict it.</summary>
+    /// <summary>Returns true if enough other authors confirm an author, and more confirm it than contradict it.</summary>
     public static bool IsConfirmed(PeerExperience record, int confirmations) =>
         record.Consensus.For >= confirmations && record.Consensus.For > record.Consensus.Against;
 
-    /// <summary>Whether an author gets no provisional weight: it lied, or others or own outcomes contradict it.</summary>
+    /// <summary>
+    /// Returns true if an author is ineligible for provisional weight, because it has lied or is contradicted by other authors or by local outcomes.
+    /// </summary>
     public static bool IsDoubted(PeerExperience record) =>
         record.LiedAt is not null || record.Consensus.Against > record.Consensus.For || record.Agreement.Upper(Z) < 0.5;
 
     /// <summary>
-    /// 2·agreement − 1, at least 0, of the least agreement that is believable: of an author's outcomes with own ones. Without own outcomes it is the
-    /// agreement with the others. Recent outcomes can only lower it.
+    /// Returns an author's raw trust score, max(0, 2·agreement − 1). The agreement is a conservative estimate of how often the author's outcomes match local
+    /// outcomes. Without local outcomes, the consensus of other authors is used. Recent outcomes can only lower the score.
     /// </summary>
     public static double Raw(PeerExperience record, int confirmations, DateTimeOffset now)
     {
@@ -91,14 +99,14 @@ internal static class TrustRules
     }
 
     /// <summary>
-    /// The agreement that makes a peer count in full: half of what the middle one has. Outcomes are noisy, so that even honest authors do not predict
-    /// all of them; and a few authors that copy outcomes do not set the standard.
+    /// Returns the raw score at which an author has full weight, which is half of the median score. The threshold is relative because outcomes are noisy and
+    /// even honest authors mispredict some. The median prevents a few authors that copy outcomes from setting the standard.
     /// </summary>
-    /// <param name="raws">Of all who set it; those above 0 count.</param>
+    /// <param name="raws">The raw scores of the authors that set the standard. Only positive scores are used.</param>
     public static double Reference(IEnumerable<double> raws) =>
         raws.Where(raw => raw > 0).Order().ToList() is { Count: > 0 } ordered ? Math.Max(MinReference, ordered[ordered.Count / 2] / 2) : MinReference;
 
-    // Shrunk towards the prior, and lowered by one standard error.
+    // The agreement rate, shrunk toward the prior and reduced by one standard error.
     private static double Believable(Tally outcomes, double prior)
     {
         var count = outcomes.Count + PriorStrength;

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Cluster.Transport;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>What follows from all evidence at one moment: a weight and a reputation per peer; immutable.</summary>
+/// <summary>An immutable snapshot of the trust weight and reputation of every peer, computed from all evidence at one point in time.</summary>
 internal sealed class TrustTable
 {
     private const double OwnCallsCount = 32;
@@ -23,13 +23,13 @@ internal sealed class TrustTable
         _unverifiedWitnessWeight = ofOtherWitnesses;
     }
 
-    /// <summary>What is known of one peer.</summary>
+    /// <summary>The trust values of one peer.</summary>
     internal readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence) : IInternalMessage;
 
-    /// <summary>A table on its way to another process: a row for each peer.</summary>
+    /// <summary>The serializable form of a trust table that is sent to other processes, with one row per peer.</summary>
     internal sealed record Copy(string Self, string[] Peers, Row[] Rows, double OfStrangers, double OfOtherWitnesses) : IInternalMessage;
 
-    /// <summary>The table of a copy.</summary>
+    /// <summary>Creates a table from its serializable form.</summary>
     public static TrustTable Of(Copy copy) =>
         new(
             copy.Self,
@@ -38,16 +38,16 @@ internal sealed class TrustTable
             copy.OfOtherWitnesses
         );
 
-    /// <summary>For another process.</summary>
+    /// <summary>Converts the table to the serializable form that is sent to other processes.</summary>
     public Copy ToCopy() => new(_self, [.. _rows.Keys], [.. _rows.Values], _strangerWeight, _unverifiedWitnessWeight);
 
-    /// <summary>What follows from <paramref name="state"/> at <paramref name="now"/>.</summary>
+    /// <summary>Computes the table from <paramref name="state"/> as of <paramref name="now"/>.</summary>
     public static TrustTable Of(ReputationState state, DateTimeOffset now)
     {
         var raws = state.Peers.ToDictionary(p => p.Key, p => TrustRules.Raw(p.Value, state.Confirmations, now), StringComparer.Ordinal);
         var verified = state.Peers.Where(p => TrustRules.IsVerified(p.Value) && raws[p.Key] > 0).Select(p => p.Key).ToHashSet(StringComparer.Ordinal);
 
-        // Authors that only others confirm do not set the standard for those that predicted own outcomes.
+        // If local outcomes have verified any authors, only those authors set the reference score. Authors that are merely confirmed by other peers do not.
         var reference = TrustRules.Reference(verified.Count > 0 ? verified.Select(p => raws[p]) : raws.Values);
         var ofStrangers = raws.Values.Count(raw => raw > 0) < state.Confirmations ? TrustRules.Provisional : 0;
         double Earned(string peerId) =>
@@ -68,35 +68,35 @@ internal sealed class TrustTable
         return new TrustTable(state.Self, rows, ofStrangers, TrustRules.OtherWitnesses(rows.Values.Sum(r => r.Verified), state.Confirmations));
     }
 
-    /// <summary>0 to 1: what an author's experience weighs.</summary>
+    /// <summary>Returns the weight of an author's experience, from 0 to 1.</summary>
     public double WeightOf(string peerId) =>
         peerId == _self ? 1
         : _rows.TryGetValue(peerId, out var row) ? row.Weight
         : _strangerWeight;
 
-    /// <summary>0 to 1: what an author has earned, without provisional weight.</summary>
+    /// <summary>Returns the weight that an author has earned, from 0 to 1, excluding provisional weight.</summary>
     public double EarnedBy(string peerId) =>
         peerId == _self ? 1
         : _rows.TryGetValue(peerId, out var row) ? row.Earned
         : 0;
 
-    /// <summary>0 to 1: the weight of an author's vote on other authors.</summary>
+    /// <summary>Returns the weight of an author's vote on other authors, from 0 to 1.</summary>
     public double WitnessWeightOf(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);
 
-    /// <summary>0 to 1: a provider's reputation.</summary>
+    /// <summary>Returns a provider's reputation, from 0 to 1.</summary>
     public double ReputationOf(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : ProviderScore.Unknown;
 
-    /// <summary>Whether there are failed calls, bad ratings or wrong statements of a peer.</summary>
+    /// <summary>Returns true if the peer has failed calls, negative ratings or false claims on record.</summary>
     public bool HasNegativeEvidence(string peerId) => _rows.TryGetValue(peerId, out var row) && row.HasNegativeEvidence;
 
-    /// <summary>Whether both have the same values for every peer.</summary>
+    /// <summary>Returns true if both tables have the same values for every peer.</summary>
     public bool HasSameValuesAs(TrustTable other) =>
         _strangerWeight == other._strangerWeight
         && _unverifiedWitnessWeight == other._unverifiedWitnessWeight
         && _rows.Count == other._rows.Count
         && _rows.All(r => other._rows.TryGetValue(r.Key, out var row) && row == r.Value);
 
-    /// <summary>The evidence for and against a peer as a provider, after caps and fading: own calls, ratings, replays.</summary>
+    /// <summary>Returns the evidence for and against a peer as a provider, after capping and decay: local calls, ratings and replays.</summary>
     public static (Tally Calls, Tally Ratings, Tally Replays) EvidenceOf(PeerExperience record, double earned, Tally ratings, DateTimeOffset now) =>
         (
             (record.Calls * TrustRules.Faded(now - record.CallsAt)).AtMost(OwnCallsCount),
@@ -110,7 +110,7 @@ internal sealed class TrustTable
         var sum = calls + rated + replays;
         var reputation = (sum.For + 1) / (sum.Count + 2);
 
-        // Exactly one half means that nothing is known.
+        // Exactly 0.5 is reserved for unknown peers.
         return (sum.Count > 0 && reputation == ProviderScore.Unknown ? Math.BitDecrement(reputation) : reputation, sum.Against > 0);
     }
 }

@@ -15,9 +15,9 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// The contexts of one task type (persistent, a child of <see cref="TaskTypeActor"/>): chooses bullets and exemplars for a
-/// run, remembers what it handed out, and credits exactly that with the run's outcome: bullets through the playbook,
-/// exemplars in counters of its own, which it signs and has gossiped.
+/// Issues the contexts of one task type. This persistent child of <see cref="TaskTypeActor"/> selects bullets and exemplars for a run, records the selection,
+/// and later credits exactly those items with the run's outcome. Bullets are credited through the playbook. Exemplars are credited in this actor's counters,
+/// which it signs and publishes by gossip.
 /// </summary>
 internal sealed class ContextActor : JournaledActor, IWithTimers
 {
@@ -26,7 +26,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
     private static readonly TimeSpan PlaybookTimeout = TimeSpan.FromSeconds(5);
 
-    // Counters change with every run; they are signed together.
+    // Counters change with every run, so they are signed in batches.
     private static readonly TimeSpan SignInterval = TimeSpan.FromSeconds(2);
 
     private readonly LearningServices _services;
@@ -74,7 +74,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         Command<TrajectoryMessages.OwnRunKept>(OnOwnRunKept);
         Command<TrajectoryMessages.OwnRunReflected>(reflected =>
         {
-            // Journalled with the next run; until then it only takes memory.
+            // Persisted with the next run. Until then, the only cost is a little memory.
             if (_state.BulletsOf(reflected.TrajectoryId) is not null)
             {
                 _reflected.Add(reflected.TrajectoryId);
@@ -92,9 +92,9 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     protected override bool KeepsEvents => false;
 
     protected override object Unwritten =>
-        new Refusal(ErrorCodes.JournalFailed, "What was handed out could not be journalled; check the disk, or the database, and try again.");
+        new Refusal(ErrorCodes.JournalFailed, "Failed to persist the context. Check the disk or the database, then try again.");
 
-    /// <summary>Stops once all requests are answered and everything is counted.</summary>
+    /// <summary>Stops the actor after all pending requests are answered and all exemplars are counted.</summary>
     private void OnStop()
     {
         _stopping = true;
@@ -102,7 +102,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         {
             CountOwn(null);
 
-            // Comes behind what is journalled.
+            // Processed after the pending event is persisted.
             Self.Tell(StopEntity.Instance);
         }
         else if (_gathering == 0)
@@ -118,13 +118,13 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         _gathering--;
         if (_stopping)
         {
-            // Comes behind what is journalled below.
+            // Processed after the event below is persisted.
             Self.Tell(StopEntity.Instance);
         }
 
         if (gathered.Playbook is null)
         {
-            Sender.Tell(new Refusal(ErrorCodes.Timeout, $"The playbook did not answer within {PlaybookTimeout.TotalSeconds} seconds; try again."));
+            Sender.Tell(new Refusal(ErrorCodes.Timeout, $"The playbook did not respond within {PlaybookTimeout.TotalSeconds} seconds. Try again."));
             return;
         }
 
@@ -158,7 +158,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     private string NextId(long now) =>
         "ctx_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{_self}\n{_state.TaskType}\n{_state.Handed}\n{now}")), 0, 8);
 
-    /// <summary>A run that names a context is recorded when there is one to credit.</summary>
+    /// <summary>Forwards a run for recording if the context that it refers to is still open, and rejects the run otherwise.</summary>
     private void OnRecord(TrajectoryCommands.Record command)
     {
         if (_state.Check(command.ContextId ?? "") is { } refusal)
@@ -173,7 +173,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
     private void OnOwnRunKept(TrajectoryMessages.OwnRunKept kept)
     {
-        // A repeated run does not end contexts again.
+        // A redelivered run must not close contexts a second time.
         if (_state.BulletsOf(kept.Run.Id) is not null || _state.End(kept.Run, kept.Origin) is not { } ended)
         {
             Finish();
@@ -201,7 +201,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// A checkpoint is taken at once; else the count is journalled with the next ones. A count that a crash loses only delays the checkpoint.
+    /// Counts a local run if it is an exemplar. The count is persisted immediately when it reaches a checkpoint, and batched otherwise. A count that is lost in
+    /// a crash only delays the checkpoint.
     /// </summary>
     private void Count(KeptTrajectory run)
     {
@@ -232,7 +233,10 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         });
     }
 
-    /// <summary>The exemplars as they are now, with one that may not be among the kept ones yet: every goal's best first.</summary>
+    /// <summary>
+    /// Returns the ids of the current exemplars, with the best exemplar of each goal first. Includes <paramref name="newest"/>, which may not be in the working
+    /// set yet.
+    /// </summary>
     private IEnumerable<string> Growing(KeptTrajectory? newest)
     {
         IReadOnlyList<KeptTrajectory> runs =
@@ -297,7 +301,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         );
     }
 
-    /// <summary>Journals the envelope when it changes the state, then continues.</summary>
+    /// <summary>Persists the envelope and then invokes the callback. Does nothing if the envelope would not change the state.</summary>
     private void Keep(SignedEnvelope envelope, Action then)
     {
         if (ReferenceEquals(_state.Add(envelope), _state))
@@ -318,7 +322,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
     private void ReportSharedEnvelopes() => Context.Parent.Tell(new TrajectoryMessages.SharedEnvelopesChanged([.. _state.Credits.Envelopes]));
 
-    /// <summary>A request with the playbook; null when that did not answer.</summary>
+    /// <summary>A context request together with the fetched playbook, which is null if the playbook actor did not respond.</summary>
     private sealed record Gathered(TrajectoryCommands.GetContext Question, PlaybookView? Playbook);
 
     private sealed class CountNow

@@ -3,33 +3,33 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>What fits into a context.</summary>
-/// <param name="Bullets">The best bullets that fit.</param>
-/// <param name="Exemplars">The best exemplars that fit into the rest.</param>
-/// <param name="Tokens">Tokens of the texts of both.</param>
+/// <summary>The bullets and exemplars that fit into a context's token budget.</summary>
+/// <param name="Bullets">The highest-ranked bullets that fit.</param>
+/// <param name="Exemplars">The highest-ranked exemplars that fit into the remaining budget.</param>
+/// <param name="Tokens">The total token count of the bullets and exemplars.</param>
 internal sealed record FittedContext(IReadOnlyList<BulletView> Bullets, IReadOnlyList<KeptTrajectory> Exemplars, int Tokens);
 
-/// <summary>Fits bullets, then exemplars, into a number of tokens: the best first, skipping those that do not fit; pure.</summary>
+/// <summary>Fits bullets, then exemplars, into a token budget. Items are taken in rank order, and items that do not fit are skipped.</summary>
 internal static class ContextFit
 {
-    /// <summary>Exemplars without a budget.</summary>
+    /// <summary>The maximum number of exemplars when no token budget is set.</summary>
     public const int DefaultExemplars = 3;
 
-    /// <summary>Exemplars within a budget.</summary>
+    /// <summary>The maximum number of exemplars when a token budget is set.</summary>
     public const int MaxExemplars = 8;
 
-    // No token has more characters: what is longer than the budget allows need not be counted.
+    // An upper bound on token length, used to skip text that cannot fit without tokenizing it.
     private const int MaxCharactersPerToken = 128;
 
-    // What is not among the first this many does not get in by being short.
+    // Only this many top candidates are considered, so a low-ranked item is not selected just because it is short.
     private const int MaxTried = 64;
 
-    /// <summary>The context.</summary>
-    /// <param name="bullets">Best first. Bullets of untrusted authors only are used when there are no others.</param>
-    /// <param name="exemplars">Best first.</param>
-    /// <param name="maxBullets">Most bullets.</param>
-    /// <param name="budget">Most tokens; null: unbounded.</param>
-    /// <param name="count">Tokens of a text.</param>
+    /// <summary>Selects the bullets and exemplars of a context.</summary>
+    /// <param name="bullets">The candidate bullets, best first. Bullets that have only untrusted authors are used only if there are no other bullets.</param>
+    /// <param name="exemplars">The candidate exemplars, best first.</param>
+    /// <param name="maxBullets">The maximum number of bullets.</param>
+    /// <param name="budget">The maximum number of tokens, or null for no limit.</param>
+    /// <param name="count">A function that counts the tokens in a string.</param>
     public static FittedContext Fit(IReadOnlyList<BulletView> bullets, IEnumerable<Exemplar> exemplars, int maxBullets, int? budget, Func<string, int> count)
     {
         var left = budget ?? int.MaxValue;
@@ -60,10 +60,10 @@ internal static class ContextFit
         return new FittedContext(chosen, examples, (budget ?? int.MaxValue) - left);
     }
 
-    /// <summary>A bullet as a line of a prompt.</summary>
+    /// <summary>Formats a bullet as a line of a prompt.</summary>
     public static string TextOf(BulletView bullet) => $"- {bullet.Text}\n";
 
-    /// <summary>A run as text of a prompt: what was asked, each step with what came of it, the answer.</summary>
+    /// <summary>Formats a run as prompt text: the input, each step with its result, and the output.</summary>
     public static string TextOf(KeptTrajectory kept)
     {
         var run = kept.Parse();

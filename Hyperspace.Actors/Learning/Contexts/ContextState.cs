@@ -10,72 +10,78 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// What was handed out for runs of one task type, and what came of it: contexts that wait for an outcome, own counters of
-/// exemplars, what others count, and the versions of the exemplars. Immutable; a context is credited once.
+/// The immutable state of one task type's contexts: the contexts that await an outcome, the exemplar counters of this peer and of other peers, and the exemplar
+/// versions. Each context is credited only once.
 /// </summary>
 internal sealed record ContextState
 {
-    /// <summary>Most contexts that wait for an outcome, the oldest ones are dropped; and most ended ones that are distinguished from unknown ones.</summary>
+    /// <summary>
+    /// The maximum number of contexts that await an outcome; the oldest are dropped first. Also the maximum number of closed context ids that are retained to
+    /// distinguish them from unknown ids.
+    /// </summary>
     public const int MaxContexts = 1_024;
 
     /// <summary>The task type.</summary>
     public required string TaskType { get; init; }
 
-    /// <summary>What peers, this one included, have signed of exemplars.</summary>
+    /// <summary>The signed exemplar counters of all peers, including this peer.</summary>
     public required CreditState Credits { get; init; }
 
-    /// <summary>Contexts so far.</summary>
+    /// <summary>The number of contexts issued so far.</summary>
     public long Handed { get; init; }
 
-    /// <summary>The sets of exemplars.</summary>
+    /// <summary>The versioned sets of exemplars.</summary>
     public ExemplarVersions Versions { get; init; } = ExemplarVersions.None;
 
-    /// <summary>This peer's own counters, by trajectory id.</summary>
+    /// <summary>This peer's exemplar counters, by trajectory id.</summary>
     public ImmutableSortedDictionary<string, ExemplarTally> Counters { get; init; } =
         ImmutableSortedDictionary.Create<string, ExemplarTally>(StringComparer.Ordinal);
 
-    // Oldest first, both; ids are unique.
+    // Both lists are ordered oldest first. Ids are unique.
     private ImmutableList<ContextHanded> Open { get; init; } = [];
 
     private ImmutableList<string> Closed { get; init; } = [];
 
     private ImmutableList<UnreflectedRun> Unreflected { get; init; } = [];
 
-    /// <summary>Nothing handed out yet.</summary>
+    /// <summary>Creates a state in which no context has been issued.</summary>
     public static ContextState Empty(string taskType, string self) => new() { TaskType = taskType, Credits = CreditState.Empty(self, CreditLimits.Default) };
 
-    /// <summary>Null when an outcome may be credited to the context; else why not.</summary>
+    /// <summary>Validates that an outcome can be credited to the context. Returns a refusal, or null if the context is open.</summary>
     public Refusal? Check(string contextId) =>
         Open.Exists(context => context.ContextId == contextId) ? null
         : Closed.Contains(contextId)
             ? new Refusal(
                 ErrorCodes.InvalidParams,
-                "The context was credited with an outcome before; ask learning.context for a new one, or record the run without contextId."
+                "The context has already been credited with an outcome. Call learning.context to get a new context, or record the run without contextId."
             )
         : new Refusal(
             ErrorCodes.InvalidParams,
-            $"No such context waits for an outcome in {TaskType}; give the contextId that learning.context answered for this task type, or "
-                + "record the run without it."
+            $"No open context with this id exists in task type {TaskType}. "
+                + $"Pass the contextId that learning.context returned for this task type, or record the run without contextId."
         );
 
     /// <summary>
-    /// The contexts that a run ends, oldest first: the one that it names; else those of its session that were handed out by the time it was recorded.
-    /// A run may be repeated after its session was handed another context, which is for the next run.
+    /// Returns the contexts that a run closes, oldest first. If the run has a context id, only that context is closed. Otherwise the run closes the contexts
+    /// that were issued to its session before it was recorded. The time check is needed because a run can be redelivered after its session has received a
+    /// context for the next run.
     /// </summary>
     private ImmutableList<ContextHanded> EndedBy(string? contextId, SessionId session, ulong recordedMs) =>
         contextId is not null ? Open.FindAll(context => context.ContextId == contextId)
         : session.Value.Length > 0 ? Open.FindAll(context => context.SessionId == session.Value && context.HandedMs <= recordedMs)
         : [];
 
-    /// <summary>The bullets that were handed out for a run that ended its contexts before, until it is reflected on; null for any other run.</summary>
+    /// <summary>
+    /// Returns the bullets that were issued for a run that has closed its contexts but has not been reflected on yet, or null for any other run.
+    /// </summary>
     public IReadOnlyList<string>? BulletsOf(string trajectoryId) => Unreflected.Find(run => run.TrajectoryId == ToBytes(trajectoryId))?.BulletIds;
 
-    /// <summary>The event of a run; null when it ends no context.</summary>
+    /// <summary>Creates the event for a finished run, or returns null if the run closes no context.</summary>
     public RunEnded? End(KeptTrajectory run, RunOrigin origin)
     {
         var signed = run.Parse();
 
-        // Older runs contain their session, and may still be unfinished.
+        // Legacy runs contain their session id and may still be unfinished.
         var contexts = EndedBy(origin.ContextId, origin.SessionId ?? new SessionId(signed.SessionId), signed.RecordedMs);
         return contexts.Count == 0
             ? null
@@ -91,12 +97,12 @@ internal sealed record ContextState
             };
     }
 
-    /// <summary>True when that many more own exemplars reach a checkpoint.</summary>
+    /// <summary>Returns true if adding the given number of local exemplars reaches a checkpoint.</summary>
     public bool IsCheckpoint(long more) => Versions.Own + more >= Versions.NextCheckpoint;
 
     /// <summary>
-    /// The event of <paramref name="more"/> own exemplars; at a checkpoint with <paramref name="growing"/>, the exemplars as they are, best
-    /// first.
+    /// Creates the event that counts <paramref name="more"/> new local exemplars. At a checkpoint, the event also includes the current exemplars from
+    /// <paramref name="growing"/>, best first.
     /// </summary>
     public ExemplarsCounted Count(long more, Func<IEnumerable<string>> growing)
     {
@@ -109,14 +115,14 @@ internal sealed record ContextState
         return counted;
     }
 
-    /// <summary>The state after a context was handed out.</summary>
+    /// <summary>Returns the state after a context was issued.</summary>
     public ContextState Apply(ContextHanded e)
     {
         var open = Open.Add(e);
         return this with { Handed = Handed + 1, Open = open.Count > MaxContexts ? open.RemoveAt(0) : open };
     }
 
-    /// <summary>The state after an own run was recorded.</summary>
+    /// <summary>Returns the state after a local run was recorded.</summary>
     public ContextState Apply(RunEnded e)
     {
         var ids = e.ContextIds.ToHashSet(StringComparer.Ordinal);
@@ -155,7 +161,9 @@ internal sealed record ContextState
         return state with { Counters = counters, Versions = e.Growing.Count > 0 ? versions.Checkpoint(e.Growing.Select(ToId)) : versions };
     }
 
-    /// <summary>The state after own exemplars were counted. Without any exemplar to hold there is no version to take: the next count takes it.</summary>
+    /// <summary>
+    /// Returns the state after local exemplars were counted. If there are no exemplars to put in a version, the checkpoint is postponed until the next count.
+    /// </summary>
     public ContextState Apply(ExemplarsCounted e)
     {
         var versions = Versions.Counted(e.Own);
@@ -174,21 +182,21 @@ internal sealed record ContextState
         return runs.Count > MaxContexts ? runs.RemoveAt(0) : runs;
     }
 
-    /// <summary>The state with an envelope's counters of exemplars; this very state when nothing changes.</summary>
+    /// <summary>Merges the exemplar counters of an envelope. Returns the same instance if nothing changes.</summary>
     public ContextState Add(SignedEnvelope envelope)
     {
         var credits = (CreditRecord.Read(envelope, TaskType, out _) ?? []).Aggregate(Credits, (state, record) => state.Merge(record));
         return ReferenceEquals(credits, Credits) ? this : this with { Credits = credits };
     }
 
-    /// <summary>Own counters that this peer has not signed yet, in parts that fit an envelope.</summary>
+    /// <summary>Returns the local counters that have not been signed yet, in chunks that each fit into an envelope.</summary>
     public IEnumerable<ExemplarCredits> Unsigned() =>
         Counters
             .Where(counter => Credits.Own(counter.Key) is not { } signed || new ExemplarTally(signed.Retrieved, signed.Succeeded) != counter.Value)
             .Chunk(CreditRecord.MaxPerEnvelope)
             .Select(chunk => CreditRecord.ToWire(TaskType, chunk));
 
-    /// <summary>Everything; equal states give equal bytes.</summary>
+    /// <summary>Creates a snapshot of the complete state. Equal states serialize to identical bytes.</summary>
     public ContextSnapshot ToSnapshot() =>
         new()
         {
@@ -219,7 +227,7 @@ internal sealed record ContextState
             Unreflected = { Unreflected },
         };
 
-    /// <summary>What <see cref="ToSnapshot"/> wrote.</summary>
+    /// <summary>Restores the state from a snapshot created by <see cref="ToSnapshot"/>.</summary>
     public static ContextState From(ContextSnapshot snapshot, string taskType, string self)
     {
         var empty = Empty(taskType, self);
@@ -245,7 +253,7 @@ internal sealed record ContextState
         return snapshot.Envelopes.Aggregate(state, (grown, envelope) => grown.Add(LearningJournal.Open(envelope)));
     }
 
-    /// <summary>A trajectory id as it is journalled.</summary>
+    /// <summary>Converts a trajectory id to the binary form used in the journal.</summary>
     public static ByteString ToBytes(string trajectoryId) => ByteString.CopyFrom(Convert.FromHexString(trajectoryId));
 
     private static string ToId(ByteString bytes) => Convert.ToHexStringLower(bytes.Span);

@@ -5,27 +5,28 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>One author's counters of one exemplar, with the envelope that proves them.</summary>
-/// <param name="TrajectoryId">The exemplar.</param>
-/// <param name="Author">Whose runs were shown it: a peer id.</param>
-/// <param name="Retrieved">Times that it was shown to a run that has ended.</param>
-/// <param name="Succeeded">Of these, to runs that went well.</param>
-/// <param name="Envelope">What the author signed.</param>
+/// <summary>One author's counters for one exemplar, with the signed envelope that contains them.</summary>
+/// <param name="TrajectoryId">The trajectory id of the exemplar.</param>
+/// <param name="Author">The id of the peer whose runs were shown the exemplar.</param>
+/// <param name="Retrieved">The number of times that the exemplar was shown to a run that has since finished.</param>
+/// <param name="Succeeded">The number of those retrievals in which the run succeeded.</param>
+/// <param name="Envelope">The envelope that the author signed.</param>
 internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Retrieved, ulong Succeeded, SignedEnvelope Envelope)
 {
-    /// <summary>Most exemplars of one envelope.</summary>
+    /// <summary>The maximum number of exemplars in one envelope.</summary>
     public const int MaxPerEnvelope = 32;
 
-    /// <summary>Largest envelope, in bytes.</summary>
+    /// <summary>The maximum envelope size in bytes.</summary>
     public const int MaxEnvelopeBytes = 4 * 1024;
 
-    /// <summary>Highest counter.</summary>
+    /// <summary>The maximum value of a counter.</summary>
     public const ulong MaxCount = 1_000_000;
 
     private const int IdBytes = 32;
 
     /// <summary>
-    /// A total order. Counters only grow, so of two records of one author and exemplar the first one here is the later one, whatever the clocks show.
+    /// A total order that puts records with more evidence first. Counters only grow, so for the same author and exemplar the newer record sorts first,
+    /// regardless of timestamps.
     /// </summary>
     public static IComparer<CreditRecord> MostEvidenceFirst { get; } =
         Comparer<CreditRecord>.Create(
@@ -39,13 +40,15 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
             }
         );
 
-    /// <summary>Reads an opened envelope; null with a refusal when its payload is no credits of that task type within the rules.</summary>
+    /// <summary>
+    /// Reads the records from a verified envelope. Returns null and sets a refusal if the payload is not a valid set of credits for the task type.
+    /// </summary>
     public static IReadOnlyList<CreditRecord>? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
         refusal = null;
         if (envelope.Bytes.Length > MaxEnvelopeBytes)
         {
-            refusal = new Refusal(ErrorCodes.TooLarge, $"Credits have at most {MaxEnvelopeBytes} bytes.");
+            refusal = new Refusal(ErrorCodes.TooLarge, $"The exemplar credits exceed the maximum of {MaxEnvelopeBytes} bytes.");
             return null;
         }
 
@@ -56,20 +59,21 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         }
         catch (InvalidProtocolBufferException e)
         {
-            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is no credits: " + e.Message);
+            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is not a valid ExemplarCredits message: " + e.Message);
             return null;
         }
 
         var author = envelope.Author.ToString();
         if (envelope.Type != EnvelopeTypes.ExemplarCredits || credits.TaskType != taskType)
         {
-            refusal = new Refusal(ErrorCodes.BadEnvelope, "The envelope holds no credits of the topic's task type.");
+            refusal = new Refusal(ErrorCodes.BadEnvelope, "The envelope does not contain exemplar credits for the topic's task type.");
         }
         else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsCredit))
         {
             refusal = new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Credits name 1 to {MaxPerEnvelope} runs by their 32-byte ids, each shown 1 to {MaxCount} times and no more often with success."
+                $"Invalid exemplar credits: expected 1 to {MaxPerEnvelope} entries, each with a 32-byte run id, 1 to {MaxCount} retrievals, and no "
+                    + $"more successes than retrievals."
             );
         }
 
@@ -87,7 +91,7 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
             : null;
     }
 
-    /// <summary>The payload of an envelope with these counters.</summary>
+    /// <summary>Creates the envelope payload for the given counters.</summary>
     public static ExemplarCredits ToWire(string taskType, IEnumerable<KeyValuePair<string, ExemplarTally>> counters)
     {
         var credits = new ExemplarCredits { TaskType = taskType };
@@ -106,12 +110,12 @@ internal sealed record CreditRecord(string TrajectoryId, string Author, ulong Re
         credit.TrajectoryId.Length == IdBytes && credit.Retrieved is > 0 and <= MaxCount && credit.Succeeded <= credit.Retrieved;
 }
 
-/// <summary>What came of runs that were shown an exemplar.</summary>
-/// <param name="Retrieved">Times that it was shown to a run that has ended.</param>
-/// <param name="Succeeded">Of these, to runs that went well.</param>
+/// <summary>The outcome counts of the runs that were shown an exemplar.</summary>
+/// <param name="Retrieved">The number of times that the exemplar was shown to a run that has since finished.</param>
+/// <param name="Succeeded">The number of those retrievals in which the run succeeded.</param>
 internal readonly record struct ExemplarTally(ulong Retrieved, ulong Succeeded)
 {
-    /// <summary>The counters after one more run that was shown it <paramref name="times"/> times.</summary>
+    /// <summary>Returns the counters after adding a run that was shown the exemplar <paramref name="times"/> times.</summary>
     public ExemplarTally After(ulong times, bool success)
     {
         var added = Math.Min(times, CreditRecord.MaxCount - Retrieved);

@@ -3,19 +3,20 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>How many counters (author × exemplar) of a task type are kept.</summary>
-/// <param name="Own">One's own.</param>
-/// <param name="PerAuthor">Of any other author.</param>
-/// <param name="Others">Everyone else's together.</param>
+/// <summary>The limits on the number of exemplar counters stored for a task type. There is one counter per author and exemplar.</summary>
+/// <param name="Own">The maximum number of this peer's counters.</param>
+/// <param name="PerAuthor">The maximum number of counters of any single other author.</param>
+/// <param name="Others">The maximum number of counters of all other authors combined.</param>
 internal sealed record CreditLimits(int Own, int PerAuthor, int Others)
 {
-    /// <summary>2,048 of one's own, 256 of an author, 4,096 of the others.</summary>
+    /// <summary>The default limits: 2,048 local counters, 256 per other author, and 4,096 for all other authors combined.</summary>
     public static CreditLimits Default { get; } = new(2_048, 256, 4_096);
 }
 
 /// <summary>
-/// Outcomes of exemplars: a grow-only counter per author and exemplar, merged by keeping the record with more evidence. Order, repetition and
-/// partitions make no difference. When it is full, the author with most counters loses the one with least evidence; own counters are kept apart.
+/// The outcomes of exemplars, as one grow-only counter per author and exemplar. A merge keeps the record with more evidence, so the result is independent of
+/// ordering, duplicates and network partitions. When the limit is reached, the author with the most counters loses the counter with the least evidence. Local
+/// counters have a separate limit.
 /// </summary>
 internal sealed class CreditState
 {
@@ -27,7 +28,7 @@ internal sealed class CreditState
     private readonly string _self;
     private readonly CreditLimits _limits;
 
-    // Both ways, so that neither a merge nor a look-up walks over everything.
+    // Indexed both ways, so that neither a merge nor a lookup scans all records.
     private readonly ImmutableDictionary<string, ImmutableSortedDictionary<string, CreditRecord>> _byExemplar;
     private readonly ImmutableSortedDictionary<string, ImmutableSortedSet<CreditRecord>> _byAuthor;
     private readonly int _others;
@@ -47,10 +48,10 @@ internal sealed class CreditState
         _others = others;
     }
 
-    /// <summary>All records, authors in ordinal order, those with most evidence first.</summary>
+    /// <summary>All records, sorted by author in ordinal order and then by descending evidence.</summary>
     public IEnumerable<CreditRecord> Records => _byAuthor.Values.SelectMany(records => records);
 
-    /// <summary>The envelopes that prove the records, this peer's first, then those with most evidence.</summary>
+    /// <summary>The signed envelopes of the records. This peer's envelopes come first, followed by the envelopes with the most evidence.</summary>
     public IEnumerable<Identity.SignedEnvelope> Envelopes =>
         Records
             .OrderByDescending(record => record.Author == _self)
@@ -58,9 +59,9 @@ internal sealed class CreditState
             .Select(record => record.Envelope)
             .DistinctBy(envelope => envelope.Id);
 
-    /// <summary>Nothing known yet.</summary>
-    /// <param name="self">The peer id of whose counters are one's own.</param>
-    /// <param name="limits">The bounds.</param>
+    /// <summary>Creates an empty state.</summary>
+    /// <param name="self">This peer's id.</param>
+    /// <param name="limits">The limits on the number of counters.</param>
     public static CreditState Empty(string self, CreditLimits limits) =>
         new(
             self,
@@ -70,13 +71,13 @@ internal sealed class CreditState
             0
         );
 
-    /// <summary>Each author's counters of an exemplar, in ordinal order of authors.</summary>
+    /// <summary>Returns each author's counters for an exemplar, sorted by author in ordinal order.</summary>
     public IEnumerable<CreditRecord> Of(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.Values ?? [];
 
-    /// <summary>What this peer has signed of an exemplar.</summary>
+    /// <summary>Returns this peer's signed counters for an exemplar, or null if there are none.</summary>
     public CreditRecord? Own(string trajectoryId) => _byExemplar.GetValueOrDefault(trajectoryId)?.GetValueOrDefault(_self);
 
-    /// <summary>The state with the record; this very state when it is known or ranks behind a full pool.</summary>
+    /// <summary>Merges a record. Returns the same instance if the record is already known or ranks too low for a full pool.</summary>
     public CreditState Merge(CreditRecord record)
     {
         var known = _byExemplar.GetValueOrDefault(record.TrajectoryId)?.GetValueOrDefault(record.Author);
@@ -91,7 +92,7 @@ internal sealed class CreditState
             : grown.Without(last);
     }
 
-    /// <summary>The record that has to go, if one is too many: the last in the order of <see cref="FairShare"/> by author.</summary>
+    /// <summary>Returns the record to evict, which is the last in <see cref="FairShare"/> order by author, or null if no limit is exceeded.</summary>
     private CreditRecord? Excess(string author)
     {
         var own = _byAuthor[author];

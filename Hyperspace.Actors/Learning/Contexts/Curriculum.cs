@@ -5,27 +5,28 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// What is worth practising next: goals that succeed sometimes (the frontier filter of Agent0, arXiv:2511.16043). What
-/// always works teaches nothing more, and neither does what never works. Pure; a local view, since every author's runs
-/// count by the trust that this peer has in it.
+/// Selects the goals to practice next: goals that succeed some of the time (the frontier filter of Agent0, arXiv:2511.16043). Goals that always succeed or
+/// always fail provide no learning signal. The result is specific to this peer, because runs are weighted by its trust in their authors.
 /// </summary>
 internal static class Curriculum
 {
-    /// <summary>Success rates that are kept: from here…</summary>
+    /// <summary>The minimum success rate of a selected goal, inclusive.</summary>
     public const double MinRate = 0.3;
 
-    /// <summary>…to here, both included.</summary>
+    /// <summary>The maximum success rate of a selected goal, inclusive.</summary>
     public const double MaxRate = 0.8;
 
-    /// <summary>Attempts of one author that count; more are scaled down, so that no one decides a rate by volume.</summary>
+    /// <summary>
+    /// The maximum number of attempts that count for one author. Larger counts are scaled down, so that no author can dominate a success rate by volume.
+    /// </summary>
     public const int AuthorCap = 64;
 
     private const double Slack = 1e-9;
 
-    /// <summary>The goals of the frontier, the most worth first; ties by more attempts, then by goal.</summary>
-    /// <param name="runs">The kept runs, best first.</param>
-    /// <param name="weightOf">0 to 1 by peer id; 1 for this peer itself.</param>
-    /// <param name="limit">Most goals.</param>
+    /// <summary>Returns the frontier goals, most valuable first. Ties are broken by descending number of attempts, then by goal.</summary>
+    /// <param name="runs">The stored runs, best first.</param>
+    /// <param name="weightOf">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
+    /// <param name="limit">The maximum number of goals to return.</param>
     public static IReadOnlyList<CurriculumGoal> Of(IReadOnlyList<KeptTrajectory> runs, Func<string, double> weightOf, int limit)
     {
         var repaired = runs.Where(run => run.IsVerifiedRepair && weightOf(run.Author) > 0).Select(run => run.Repairs!).ToHashSet(StringComparer.Ordinal);
@@ -59,7 +60,7 @@ internal static class Curriculum
             return null;
         }
 
-        var why = string.Create(CultureInfo.InvariantCulture, $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} went well.");
+        var why = string.Create(CultureInfo.InvariantCulture, $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} succeeded.");
         return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, Math.Round(1 - (2 * Math.Abs(rate - 0.5)), 4), why)
         {
             Failed = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id))
@@ -70,7 +71,10 @@ internal static class Curriculum
         };
     }
 
-    /// <summary>What one author tried of a goal: its own statistics where a run carries them, since not every run is kept; else the kept runs.</summary>
+    /// <summary>
+    /// Counts one author's attempts at a goal. Prefers the author's own statistics in the runs, because not every run is stored. Falls back to counting the
+    /// stored runs.
+    /// </summary>
     private static (long Tries, long Successes) TallyOf(IReadOnlyList<KeptTrajectory> runs)
     {
         var last = runs.OrderByDescending(run => run.Tries).ThenByDescending(run => run.Successes).ThenBy(run => run.Id, StringComparer.Ordinal).First();

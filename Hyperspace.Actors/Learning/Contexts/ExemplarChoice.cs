@@ -2,28 +2,28 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>A run that may be shown as an example.</summary>
+/// <summary>A run that can be shown to an agent as an example.</summary>
 /// <param name="Run">The run.</param>
-/// <param name="Value">Q·nearness·trust: 0 to 1.</param>
+/// <param name="Value">The product of quality (Q), similarity and trust, from 0 to 1.</param>
 internal sealed record Exemplar(KeptTrajectory Run, double Value);
 
-/// <summary>Chooses runs to start from; pure and deterministic.</summary>
+/// <summary>Ranks runs for use as examples. The ranking is deterministic and does no I/O.</summary>
 internal static class ExemplarChoice
 {
-    /// <summary>What a run of quite another input is worth, so that some example is better than none.</summary>
+    /// <summary>The similarity assigned to a run with an unrelated input, so that any example is better than no example.</summary>
     private const double Afar = 0.01;
 
-    // Enough that "equally good" does not hang on the last bit.
+    // Values are rounded so that floating-point noise does not break ties.
     private const int Digits = 6;
 
     /// <summary>
-    /// All candidates, best first: every goal's best before any goal's second, by Q, nearness and trust in the author. Untrusted authors are used
-    /// only while no trusted author has a candidate, and repaired failures after runs that went well by themselves.
+    /// Ranks all candidates by quality (Q), similarity to the input, and trust in the author. The best run of every goal comes before the second-best run of
+    /// any goal, and repairs come after runs that succeeded without repair. Runs by untrusted authors are used only if no trusted author has a candidate.
     /// </summary>
-    /// <param name="bestFirst">The kept runs.</param>
-    /// <param name="input">What is to be done; null: anything.</param>
-    /// <param name="value">Q and trust.</param>
-    /// <param name="allowed">Whether a run is in the set of exemplars that is in use.</param>
+    /// <param name="bestFirst">The stored runs, best first.</param>
+    /// <param name="input">The input of the new task, or null to match any input.</param>
+    /// <param name="value">The source of quality scores and author weights.</param>
+    /// <param name="allowed">A predicate that returns whether a run belongs to the exemplar set in use.</param>
     public static IReadOnlyList<Exemplar> Rank(IReadOnlyList<KeptTrajectory> bestFirst, string? input, ExemplarValue value, Func<KeptTrajectory, bool> allowed)
     {
         var candidates = bestFirst.Where(run => run.IsExemplar && allowed(run)).ToList();

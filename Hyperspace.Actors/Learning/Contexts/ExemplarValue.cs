@@ -3,32 +3,32 @@ using Hyperspace.Actors.Learning.Trajectories;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// What a run is worth as an example: Q(τ) = Σ success·f(τ) / Σ f(τ) over the tasks that were shown it f times
-/// (arXiv:2505.00234). Failed tasks count although failed runs are no exemplars. Pure; a local view, since every author
-/// counts by the trust that this peer has in it.
+/// Scores the quality of a run as an example: Q(τ) = Σ success·f(τ) / Σ f(τ), summed over the tasks that were shown the run f times (arXiv:2505.00234). Failed
+/// tasks count toward the score, although failed runs are never exemplars. The score is specific to this peer, because counters are weighted by its trust in
+/// their authors.
 /// </summary>
 /// <param name="Self">This peer's id.</param>
-/// <param name="Credits">Counters of peers.</param>
-/// <param name="WeightOf">0 to 1 by peer id; 1 for this peer.</param>
-/// <param name="Own">This peer's own counters, ahead of what it has signed; null: what it has signed.</param>
+/// <param name="Credits">The signed exemplar counters of all peers.</param>
+/// <param name="WeightOf">A function that returns the weight of a peer id, from 0 to 1. This peer has weight 1.</param>
+/// <param name="Own">This peer's current counters, which may be newer than its signed counters, or null to use the signed counters.</param>
 internal sealed record ExemplarValue(string Self, CreditState Credits, Func<string, double> WeightOf, IReadOnlyDictionary<string, ExemplarTally>? Own = null)
 {
-    /// <summary>The value of a run that was not shown yet.</summary>
+    /// <summary>The score of a run that has not been shown yet.</summary>
     public const double Prior = 0.5;
 
-    /// <summary>Retrievals after which what was counted weighs as much as <see cref="Prior"/>.</summary>
+    /// <summary>The number of retrievals at which the observed outcomes weigh as much as <see cref="Prior"/>.</summary>
     public const double PriorRetrievals = 4;
 
-    /// <summary>Retrievals up to which an author's word grows in weight: no one outvotes the others by volume.</summary>
+    /// <summary>The maximum number of retrievals that count for one author, so that no author can outvote the rest by volume.</summary>
     public const ulong AuthorCap = 32;
 
-    /// <summary>0 to 1. Authors' counters of their own runs do not count, except this peer's own.</summary>
+    /// <summary>Returns the run's score, from 0 to 1. An author's counters for its own runs are ignored, unless the author is this peer.</summary>
     public double Of(KeptTrajectory run)
     {
         var (succeeded, retrieved) = (Prior * PriorRetrievals, PriorRetrievals);
         void Count(double weight, ExemplarTally credit)
         {
-            // Scaled down to the cap, with the share of successes that it had.
+            // Scale the counts down to the cap while preserving the success rate.
             weight *= Math.Min(1, AuthorCap / (double)credit.Retrieved);
             succeeded += weight * credit.Succeeded;
             retrieved += weight * credit.Retrieved;

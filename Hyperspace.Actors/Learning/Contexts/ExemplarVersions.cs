@@ -2,56 +2,56 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>What came of the contexts that were handed out from one set of exemplars.</summary>
-/// <param name="Runs">Runs that ended.</param>
-/// <param name="Successes">Of these, those that went well.</param>
+/// <summary>The outcomes of the contexts that were issued from one set of exemplars.</summary>
+/// <param name="Runs">The number of finished runs.</param>
+/// <param name="Successes">The number of those runs that succeeded.</param>
 internal readonly record struct SegmentTally(long Runs, long Successes)
 {
-    /// <summary>With one more run.</summary>
+    /// <summary>Returns the tally with one more run.</summary>
     public SegmentTally And(bool success) => new(Runs + 1, Successes + (success ? 1 : 0));
 
-    /// <summary>True when its success rate is lower; in integers.</summary>
+    /// <summary>Returns true if this tally has a lower success rate than the other. Uses integer arithmetic.</summary>
     public bool IsWorseThan(SegmentTally other) => Successes * other.Runs < other.Successes * Runs;
 }
 
 /// <summary>
-/// The set of exemplars in versions, taken whenever the exemplars that this peer has added have doubled: 10, 20, 40… (database-level
-/// curation of arXiv:2505.00234, with two sets instead of five: see ADR-0022). Between two checkpoints most contexts are
-/// handed out from the growing set, every fourth one from the version before it; at the next checkpoint the growing set
-/// becomes the version, unless its runs went worse: then what it added is set aside. Immutable.
+/// The immutable version state of the exemplar set. A checkpoint is taken each time the number of exemplars added by this peer doubles: at 10, 20, 40 and so
+/// on. Between checkpoints, every fourth context is issued from the stable set (the previous version) and the rest from the growing set. At the next checkpoint
+/// the growing set becomes the stable set, unless its runs did worse, in which case its new exemplars are excluded. This is the database-level curation of
+/// arXiv:2505.00234, with two sets instead of five (ADR-0022).
 /// </summary>
 internal sealed record ExemplarVersions
 {
-    /// <summary>Own exemplars at the first checkpoint.</summary>
+    /// <summary>The number of local exemplars at which the first checkpoint is taken.</summary>
     public const int FirstCheckpoint = 10;
 
-    /// <summary>Every how many contexts the version before is used.</summary>
+    /// <summary>The period at which the stable set is used: one context in this many.</summary>
     public const int Turn = 4;
 
-    /// <summary>Runs that must have ended with either set before one is found worse.</summary>
+    /// <summary>The minimum number of finished runs that each set needs before the sets are compared.</summary>
     public const int MinRuns = 4;
 
-    /// <summary>Most exemplars of a version, and most that are set aside.</summary>
+    /// <summary>The maximum number of exemplars in a version, and the maximum number of excluded exemplars.</summary>
     public const int MaxExemplars = 512;
 
     private readonly ImmutableHashSet<string> _excludedIds = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>Nothing recorded yet.</summary>
+    /// <summary>The initial state, with no exemplars and no checkpoints.</summary>
     public static ExemplarVersions None { get; } = new();
 
     /// <summary>
-    /// Exemplars that this peer has added so far, with a context or without: the size of its database. Others' don't count, so that they cannot
-    /// trigger a checkpoint.
+    /// The number of exemplars that this peer has added, with or without a context (the database size in the paper). Exemplars from other peers are not
+    /// counted, so other peers cannot trigger a checkpoint.
     /// </summary>
     public long Own { get; init; }
 
-    /// <summary>Checkpoints so far.</summary>
+    /// <summary>The number of checkpoints taken so far.</summary>
     public int Version { get; init; }
 
-    /// <summary>The version: trajectory ids.</summary>
+    /// <summary>The trajectory ids in the stable set.</summary>
     public ImmutableSortedSet<string> Stable { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>What did worse: trajectory ids, in order of being set aside.</summary>
+    /// <summary>The trajectory ids that were excluded because they performed worse, in order of exclusion.</summary>
     public ImmutableList<string> Excluded
     {
         get;
@@ -62,31 +62,31 @@ internal sealed record ExemplarVersions
         }
     } = [];
 
-    /// <summary>Runs of this segment whose contexts came from <see cref="Stable"/>.</summary>
+    /// <summary>The outcomes, since the last checkpoint, of runs whose contexts came from <see cref="Stable"/>.</summary>
     public SegmentTally OfStable { get; init; }
 
-    /// <summary>Runs of this segment whose contexts came from the growing set.</summary>
+    /// <summary>The outcomes, since the last checkpoint, of runs whose contexts came from the growing set.</summary>
     public SegmentTally OfGrowing { get; init; }
 
-    /// <summary><see cref="Own"/> at the next checkpoint.</summary>
+    /// <summary>The value of <see cref="Own"/> at which the next checkpoint is taken.</summary>
     public long NextCheckpoint => (long)FirstCheckpoint << Math.Min(Version, 40);
 
-    /// <summary>True when the context of that number is handed out from <see cref="Stable"/>.</summary>
+    /// <summary>Returns true if the context with the given sequence number is issued from <see cref="Stable"/>.</summary>
     public bool UsesStable(long contextNumber) => !Stable.IsEmpty && contextNumber % Turn == Turn - 1;
 
-    /// <summary>True when the exemplar may be shown.</summary>
+    /// <summary>Returns true if the exemplar can be shown in a context from the stable or the growing set.</summary>
     public bool Allows(string trajectoryId, bool stable) => stable ? Stable.Contains(trajectoryId) : !_excludedIds.Contains(trajectoryId);
 
-    /// <summary>A context's run has ended. Only contexts of this segment count.</summary>
+    /// <summary>Records the outcome of a context's run. Contexts issued before the last checkpoint are ignored.</summary>
     public ExemplarVersions Ended(int version, bool stable, bool success) =>
         version != Version ? this
         : stable ? this with { OfStable = OfStable.And(success) }
         : this with { OfGrowing = OfGrowing.And(success) };
 
-    /// <summary>This peer has added so many exemplars in all.</summary>
+    /// <summary>Updates the total number of exemplars that this peer has added. The total never decreases.</summary>
     public ExemplarVersions Counted(long own) => own > Own ? this with { Own = own } : this;
 
-    /// <summary>A checkpoint; <paramref name="growing"/> is the growing set, best first.</summary>
+    /// <summary>Takes a checkpoint. <paramref name="growing"/> is the growing set, best first.</summary>
     public ExemplarVersions Checkpoint(IEnumerable<string> growing)
     {
         var grown = growing.Where(id => Allows(id, stable: false)).Take(MaxExemplars).ToList();

@@ -3,13 +3,13 @@ using Microsoft.ML.Tokenizers;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Counts tokens as o200k_base does, the vocabulary of OpenAI's models since GPT-4o; near enough for others. Read once, when it is first
-/// needed.
+/// Counts tokens with o200k_base, the vocabulary of OpenAI models since GPT-4o, which is a close enough estimate for other models. The vocabulary is loaded on
+/// first use.
 /// </summary>
 public static class TokenCounter
 {
     private static readonly Lazy<Tokenizer> Vocabulary = new(() => TiktokenTokenizer.CreateForEncoding("o200k_base"));
 
-    /// <summary>Tokens of a text.</summary>
+    /// <summary>Returns the number of tokens in a string.</summary>
     public static int Count(string text) => Vocabulary.Value.CountTokens(text);
 }

@@ -3,20 +3,20 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>An author's signed record of a bullet.</summary>
+/// <summary>A record that an author has signed about a bullet.</summary>
 internal interface IBulletRecord
 {
     /// <summary>The author's peer id.</summary>
     string Author { get; }
 
-    /// <summary>The bullet.</summary>
+    /// <summary>The bullet's id.</summary>
     string BulletId { get; }
 }
 
 /// <summary>
-/// A bounded set with one record per author and bullet: of two the better one stays, which for counters that only grow is
-/// the later one. Of an author a bounded number stays; a full pool keeps every author's best before anyone's second. The same
-/// records in any order and number leave the same pool: a record never ranks better because others came.
+/// A bounded set with one record per author and bullet. A merge keeps the higher-ranked record, which for grow-only counters is the newer record. Each author
+/// has a limit, and a full pool keeps every author's best record before any author's second-best. The result is independent of ordering and duplicates, because
+/// adding records never improves the rank of an existing record.
 /// </summary>
 internal sealed class AuthorPool<T>
     where T : class, IBulletRecord
@@ -34,26 +34,26 @@ internal sealed class AuthorPool<T>
         _records = records;
     }
 
-    /// <summary>In no order.</summary>
+    /// <summary>The records, in no particular order.</summary>
     public IEnumerable<T> Records => _records.Values;
 
-    /// <summary>How many more records fit before one is displaced.</summary>
+    /// <summary>The number of records that can be added before a record is evicted.</summary>
     public int Room => _limit - _records.Count;
 
-    /// <summary>Nothing kept.</summary>
-    /// <param name="limit">Most records.</param>
-    /// <param name="perAuthor">Most records of one author.</param>
-    /// <param name="bestFirst">A total order.</param>
+    /// <summary>Creates an empty pool.</summary>
+    /// <param name="limit">The maximum number of records.</param>
+    /// <param name="perAuthor">The maximum number of records per author.</param>
+    /// <param name="bestFirst">A total order that puts the best record first.</param>
     public static AuthorPool<T> Empty(int limit, int perAuthor, IComparer<T> bestFirst) =>
         new(limit, perAuthor, bestFirst, ImmutableDictionary<(string Author, string BulletId), T>.Empty);
 
-    /// <summary>The record of an author and bullet, if there is one.</summary>
+    /// <summary>Returns the record for an author and bullet, or null if there is none.</summary>
     public T? Find(string author, string bulletId) => _records.GetValueOrDefault((author, bulletId));
 
-    /// <summary>The pool with the record; this very pool when it is known or ranks behind a full pool.</summary>
+    /// <summary>Merges a record. Returns the same instance if the record is already known or ranks too low for a full pool.</summary>
     public AuthorPool<T> Merge(T record) => Merge(record, records => FairShare.Order(records, _bestFirst, r => r.Author)[^1]);
 
-    /// <summary>As above, with another rule for which record of an overfull pool has to go.</summary>
+    /// <summary>Merges a record, using <paramref name="lastOf"/> to select the record to evict when the pool is over its limit.</summary>
     public AuthorPool<T> Merge(T record, Func<IReadOnlyCollection<T>, T> lastOf)
     {
         var key = (record.Author, record.BulletId);

@@ -2,10 +2,10 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>A run or reflection that a bullet came from, and whose it is.</summary>
+/// <summary>A run or reflection that a bullet came from, and its author.</summary>
 internal readonly record struct BulletSource(string Id, string Author);
 
-/// <summary>A bullet while it is put together out of runs, and then of records, as this peer weighs their authors.</summary>
+/// <summary>A mutable bullet that is assembled first from runs and then from signed records, using this peer's author weights.</summary>
 internal sealed class BulletDraft(string id, string section, AuthorWeights weights)
 {
     private readonly Dictionary<string, BulletEvidence> _evidence = new(StringComparer.Ordinal);
@@ -15,41 +15,45 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>The bullet's id.</summary>
     public string Id => id;
 
-    /// <summary>Its heading.</summary>
+    /// <summary>The playbook section that contains the bullet.</summary>
     public string Section => section;
 
     /// <summary>
-    /// One of its spellings, which differ in case and spacing only, and yet may name another value: what runs show, else the spelling of the author
-    /// with the greatest weight, the first of several.
+    /// The spelling to display. A bullet's spellings differ only in case and spacing, but such a difference can still denote a different value. A spelling
+    /// derived from runs takes precedence, then the spelling of the author with the greatest weight. Ties are broken in ordinal order.
     /// </summary>
     public string Text { get; private set; } = "";
 
-    /// <summary>Whether runs show it. Then it is not pruned: it is derived again whenever other runs are kept.</summary>
+    /// <summary>
+    /// Whether the bullet is derived from stored runs. A derived bullet is never pruned, because it is recomputed whenever the stored runs change.
+    /// </summary>
     public bool IsDerived { get; private set; }
 
-    /// <summary>Runs and reflections that it came from.</summary>
+    /// <summary>The runs and reflections that the bullet came from.</summary>
     public IReadOnlyCollection<BulletSource> Sources => _sources;
 
-    /// <summary>Everyone's evidence by author; an author who only proposed it is there with nothing.</summary>
+    /// <summary>The evidence for the bullet, by author. An author that only proposed the bullet has an entry with zero counts.</summary>
     public IReadOnlyDictionary<string, BulletEvidence> Evidence => _evidence;
 
-    /// <summary>Its tombstones, one per author.</summary>
+    /// <summary>The bullet's tombstones, at most one per author.</summary>
     public IReadOnlyList<TombstoneRecord> Tombstones { get; set; } = [];
 
-    /// <summary>When the first of its evidence was signed, in milliseconds of Unix time; the largest number while there is none.</summary>
+    /// <summary>
+    /// The time when the bullet's earliest evidence was signed, in Unix milliseconds, or <see cref="ulong.MaxValue"/> if there is no evidence.
+    /// </summary>
     public ulong SinceMs { get; private set; } = ulong.MaxValue;
 
-    /// <summary>There was evidence of it at that time.</summary>
+    /// <summary>Records that evidence for the bullet existed at the given time.</summary>
     public void WasThereAt(HybridTime time) => SinceMs = Math.Min(SinceMs, time.WallMs);
 
-    /// <summary>Runs show the bullet: their spelling is used.</summary>
+    /// <summary>Marks the bullet as derived from runs and adopts the derived spelling.</summary>
     public void Derive(string text)
     {
         Text = !IsDerived || string.CompareOrdinal(text, Text) < 0 ? text : Text;
         IsDerived = true;
     }
 
-    /// <summary>The same bullet as an author spells it.</summary>
+    /// <summary>Adds an author's spelling as a candidate for the displayed text.</summary>
     public void AddSpelling(string spelling, string author)
     {
         var weight = weights.Of(author);
@@ -59,13 +63,13 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
         }
     }
 
-    /// <summary>Adds where it came from.</summary>
+    /// <summary>Adds runs or reflections that the bullet came from.</summary>
     public void AddSources(IEnumerable<BulletSource> sources) => _sources.UnionWith(sources);
 
-    /// <summary>Adds evidence of an author.</summary>
+    /// <summary>Adds to an author's evidence.</summary>
     public void AddEvidence(string author, BulletEvidence evidence) => _evidence[author] = _evidence.GetValueOrDefault(author).Plus(evidence);
 
-    /// <summary>Everyone's evidence as it counts at this peer; one author's up to <see cref="Playbook.AuthorCap"/> of each kind.</summary>
+    /// <summary>Returns the weighted sum of all authors' evidence. Each counter of each author is capped at <see cref="Playbook.AuthorCap"/>.</summary>
     public WeighedEvidence Weigh() =>
         _evidence.Aggregate(default(WeighedEvidence), (sum, entry) => sum.Plus(entry.Value.CappedAt(Playbook.AuthorCap), weights.Of(entry.Key)));
 }

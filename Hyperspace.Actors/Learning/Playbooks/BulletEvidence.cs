@@ -2,19 +2,19 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>One author's counters of a bullet: how often it helped, harmed, or made no difference.</summary>
+/// <summary>One author's counters for a bullet: how often the bullet was helpful, harmful or neutral.</summary>
 internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulong Neutral)
 {
-    /// <summary>All of it together.</summary>
+    /// <summary>The sum of the three counters.</summary>
     public ulong Total => Helpful + Harmful + Neutral;
 
-    /// <summary>The counters of a record.</summary>
+    /// <summary>Reads the counters from a bullet record.</summary>
     public static BulletEvidence Of(BulletCount count) => new(count.Helpful, count.Harmful, count.Neutral);
 
-    /// <summary>What a tombstone has seen.</summary>
+    /// <summary>Reads the counters that a tombstone covers.</summary>
     public static BulletEvidence Of(EvidenceSeen seen) => new(seen.Helpful, seen.Harmful, seen.Neutral);
 
-    /// <summary>As in a tombstone.</summary>
+    /// <summary>Converts the counters to the form used in a tombstone.</summary>
     public EvidenceSeen ToSeen(string author) =>
         new()
         {
@@ -24,38 +24,37 @@ internal readonly record struct BulletEvidence(ulong Helpful, ulong Harmful, ulo
             Neutral = Neutral,
         };
 
-    /// <summary>Both together.</summary>
+    /// <summary>Adds the counters of <paramref name="other"/>.</summary>
     public BulletEvidence Plus(BulletEvidence other) => new(Helpful + other.Helpful, Harmful + other.Harmful, Neutral + other.Neutral);
 
-    /// <summary>What goes beyond <paramref name="seen"/>.</summary>
+    /// <summary>Subtracts <paramref name="seen"/> from each counter, stopping at zero.</summary>
     public BulletEvidence Beyond(BulletEvidence seen) => new(Beyond(Helpful, seen.Helpful), Beyond(Harmful, seen.Harmful), Beyond(Neutral, seen.Neutral));
 
-    /// <summary>The larger one of each counter.</summary>
+    /// <summary>Returns the element-wise maximum of the counters.</summary>
     public BulletEvidence Max(BulletEvidence other) =>
         new(Math.Max(Helpful, other.Helpful), Math.Max(Harmful, other.Harmful), Math.Max(Neutral, other.Neutral));
 
-    /// <summary>No counter over <paramref name="cap"/>.</summary>
+    /// <summary>Limits each counter to <paramref name="cap"/>.</summary>
     public BulletEvidence CappedAt(ulong cap) => new(Math.Min(Helpful, cap), Math.Min(Harmful, cap), Math.Min(Neutral, cap));
 
     private static ulong Beyond(ulong count, ulong seen) => count > seen ? count - seen : 0;
 }
 
 /// <summary>
-/// Evidence of several authors, each weighed by how far it is trusted, in thousandths: integers, so that the order of adding makes no
-/// difference.
+/// The combined evidence of several authors, weighted by trust, in thousandths. Integers are used so that the sum does not depend on the order of addition.
 /// </summary>
 internal readonly record struct WeighedEvidence(ulong Helpful, ulong Harmful, ulong Neutral)
 {
-    /// <summary>One outcome of a fully trusted author.</summary>
+    /// <summary>The weight of one outcome from a fully trusted author.</summary>
     public const ulong Unit = 1_000;
 
-    /// <summary>Whether any trusted author has counted that it helped or harmed.</summary>
+    /// <summary>Whether any trusted author has counted the bullet as helpful or harmful.</summary>
     public bool IsProven => Helpful + Harmful > 0;
 
-    /// <summary>0 to 1, with one helpful and one harmful outcome assumed beforehand.</summary>
+    /// <summary>The share of helpful outcomes, from 0 to 1, with a prior of one helpful and one harmful outcome.</summary>
     public double Score => (double)(Helpful + Unit) / (Helpful + Harmful + (2 * Unit));
 
-    /// <summary>With one more author's.</summary>
+    /// <summary>Adds one author's evidence with the given weight.</summary>
     public WeighedEvidence Plus(BulletEvidence evidence, ulong weight) =>
         new(Helpful + (evidence.Helpful * weight), Harmful + (evidence.Harmful * weight), Neutral + (evidence.Neutral * weight));
 }

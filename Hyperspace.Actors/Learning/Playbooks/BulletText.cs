@@ -4,20 +4,20 @@ using System.Text;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// A bullet's text as its near duplicates are found: counts of words, pairs of words and character trigrams. Equal on every peer: integers only,
-/// hashed by FNV-1a and not by the runtime. Two texts whose key words differ, or are in another order, are never near duplicates, however similar
-/// they are: "with mode=any" is not "with mode=all". Key words are numbers, quoted, joined or shortened words, those with a capital letter (names),
-/// and those that negate or reverse a sentence.
+/// The feature vector of a bullet's text, used to detect near duplicates: counts of words, word pairs and character trigrams. The vector is identical on every
+/// peer, because it uses only integers and FNV-1a hashes. Two bullets are never near duplicates if their keywords differ in content or order; for example,
+/// "with mode=any" does not match "with mode=all". Keywords are numbers, quoted, compound or contracted words, words with a capital letter (names), and words
+/// that negate or reverse a sentence.
 /// </summary>
 internal sealed class BulletText
 {
-    // cos ≥ 0.90 (ACE, arXiv:2510.04618), squared: dot² · 100 ≥ 81 · |a|² · |b|².
+    // The threshold cos ≥ 0.90 (ACE, arXiv:2510.04618), squared for integer arithmetic: dot² · 100 ≥ 81 · |a|² · |b|².
     private const long ThresholdNumerator = 81;
     private const long ThresholdDenominator = 100;
     private const ulong FnvOffset = 14_695_981_039_346_656_037;
     private const ulong FnvPrime = 1_099_511_628_211;
 
-    // Of a pair of opposites one is enough.
+    // Words that can reverse the meaning of a sentence. Listing one word of a pair of opposites is enough.
     private static readonly FrozenSet<string> Turns = FrozenSet.ToFrozenSet(
         [
             "no",
@@ -103,7 +103,7 @@ internal sealed class BulletText
         StringComparer.Ordinal
     );
 
-    // Of words that have many forms, and an opposite.
+    // Stems of words that have an opposite and many inflected forms.
     private static readonly string[] TurningStems =
     [
         "enabl",
@@ -179,10 +179,10 @@ internal sealed class BulletText
         _norm = _counts.Sum(count => count * count);
     }
 
-    /// <summary>The key words; only texts of the same key are compared.</summary>
+    /// <summary>The keywords of the text. Only bullets with the same key are compared.</summary>
     public string Key { get; }
 
-    /// <summary>Reads a text of at most <see cref="PlaybookRules.MaxTextBytes"/>.</summary>
+    /// <summary>Extracts the features of a string of at most <see cref="PlaybookRules.MaxTextBytes"/> bytes.</summary>
     public static BulletText Of(string text)
     {
         var lower = text.ToLowerInvariant();
@@ -212,7 +212,7 @@ internal sealed class BulletText
         return new BulletText(KeyOf(text), features);
     }
 
-    /// <summary>Whether the cosine of both is at least 0.90; exact.</summary>
+    /// <summary>Returns true if the keys match and the cosine similarity is at least 0.90. The computation is exact.</summary>
     public bool IsNear(BulletText other)
     {
         if (Key != other.Key)

@@ -3,21 +3,22 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>One author's counters of one bullet, with the envelope that proves them.</summary>
-/// <param name="BulletId">The bullet.</param>
+/// <summary>One author's counters for one bullet, with the signed envelope that contains them.</summary>
+/// <param name="BulletId">The bullet's id.</param>
 /// <param name="Author">The author's peer id.</param>
-/// <param name="Count">Section, text, counters and sources; not to be changed.</param>
-/// <param name="Envelope">What the author signed.</param>
+/// <param name="Count">The bullet's section, text, counters and sources. Do not modify this message.</param>
+/// <param name="Envelope">The envelope that the author signed.</param>
 internal sealed record InsightRecord(string BulletId, string Author, BulletCount Count, SignedEnvelope Envelope) : IBulletRecord
 {
-    /// <summary>Where the bullet comes from: the runs that the reflections named, else the signed reflection itself.</summary>
+    /// <summary>The ids of the bullet's sources: the runs that the reflections refer to, or the signed envelope itself if there are none.</summary>
     public IReadOnlyList<string> Sources => Count.Sources.Count > 0 ? Count.Sources : [Envelope.Id];
 
-    /// <summary>What the author counted.</summary>
+    /// <summary>The author's counters.</summary>
     public BulletEvidence Evidence => BulletEvidence.Of(Count);
 
     /// <summary>
-    /// A total order. Counters only grow, so of two records of one author and bullet the first one here is the later one, whatever the clocks show.
+    /// A total order that puts records with more evidence first. Counters only grow, so for the same author and bullet the newer record sorts first, regardless
+    /// of timestamps.
     /// </summary>
     public static IComparer<InsightRecord> MostEvidenceFirst { get; } =
         Comparer<InsightRecord>.Create(

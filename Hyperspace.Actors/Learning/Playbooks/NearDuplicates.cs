@@ -1,18 +1,18 @@
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Groups bullets with nearly the same text (ACE, arXiv:2510.04618), as a view: nothing is rewritten, and a group falls apart again when the bullet
-/// that held it together goes. Greedy in one order, so that every peer groups alike: a bullet joins the first one before it that it is near to, else
-/// it begins a group, which has its id.
+/// Groups bullets that have nearly the same text (ACE, arXiv:2510.04618). Grouping is only a view: no record is rewritten, and a group splits when the bullet
+/// that held it together is removed. The algorithm is greedy in a fixed order, so every peer forms the same groups. A bullet joins the first group whose
+/// leading bullet is a near duplicate, or else starts a new group under its own id.
 /// </summary>
 internal static class NearDuplicates
 {
-    /// <summary>Most bullets that are compared, those with most evidence; the rest stands alone.</summary>
+    /// <summary>The maximum number of bullets to compare, selected by amount of evidence. Each remaining bullet forms its own group.</summary>
     public const int MaxCompared = 512;
 
-    /// <summary>The groups; the first of each gives the group its id and text.</summary>
-    /// <param name="drafts">Distinct bullets.</param>
-    /// <remarks>Only bullets with evidence of trusted authors are compared, so that an untrusted author cannot change the text of a proven bullet.</remarks>
+    /// <summary>Groups the bullets. The first bullet of each group provides the group's id and text.</summary>
+    /// <param name="drafts">The bullets to group, which must be distinct.</param>
+    /// <remarks>Only bullets with evidence from trusted authors are compared, so that an untrusted author cannot change the text of a proven bullet.</remarks>
     public static IEnumerable<IReadOnlyList<BulletDraft>> Group(IReadOnlyList<BulletDraft> drafts)
     {
         var comparable = drafts

@@ -1,12 +1,12 @@
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Chooses which of a peer's own counters is dropped when there are too many; pure. Counters that the peer's own tombstone covers go first, since the
-/// tombstone contains them. Of the others, those with most evidence stay, and the newest, which had no time to collect evidence.
+/// The eviction policy for this peer's bullet counters. Counters that are fully covered by a local tombstone are evicted first, because the tombstone contains
+/// their values. Otherwise the policy keeps the counters with the most evidence, and the newest counters, which have not had time to collect evidence.
 /// </summary>
 internal static class OwnInsights
 {
-    // One place in four is for the newest.
+    // One slot in four is reserved for the newest counters.
     private const int NewestShare = 4;
 
     private static readonly IComparer<InsightRecord> NewestFirst = Comparer<InsightRecord>.Create(
@@ -18,9 +18,9 @@ internal static class OwnInsights
         }
     );
 
-    /// <summary>The one to go. It has as many before it whatever came first, as long as the tombstones are the same.</summary>
-    /// <param name="records">One more than fit.</param>
-    /// <param name="tombstoneOf">The peer's own tombstone of a bullet, if there is one.</param>
+    /// <summary>Returns the record to evict. The record's rank does not depend on the order of arrival, provided that the tombstones are the same.</summary>
+    /// <param name="records">The records, numbering one more than the limit.</param>
+    /// <param name="tombstoneOf">A function that returns this peer's tombstone for a bullet, or null if there is none.</param>
     public static InsightRecord Last(IReadOnlyCollection<InsightRecord> records, Func<string, TombstoneRecord?> tombstoneOf)
     {
         var ranked = records

@@ -4,16 +4,16 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// A task type's playbook as one peer reads it: what the runs show and what peers reflected, joined by bullet id, near duplicates together, pruned
-/// bullets hidden, every author's evidence weighed; pure. One author's evidence counts up to <see cref="AuthorCap"/> times per bullet, however often
-/// it is repeated. Two peers with the same records and the same weights read the same.
+/// One peer's view of a task type's playbook. Bullets derived from runs and bullets from reflections are joined by id, near duplicates are grouped, pruned
+/// bullets are hidden, and evidence is weighted by author. An author's evidence counts at most <see cref="AuthorCap"/> times per bullet, however often it is
+/// repeated. Peers with the same records and weights build the same playbook.
 /// </summary>
 internal sealed class Playbook
 {
-    /// <summary>Most bullets of a playbook.</summary>
+    /// <summary>The maximum number of bullets in a playbook.</summary>
     public const int MaxBullets = 512;
 
-    /// <summary>Most that one author adds to any counter of a bullet.</summary>
+    /// <summary>The maximum amount that one author can add to any counter of a bullet.</summary>
     public const ulong AuthorCap = 10;
 
     private readonly Dictionary<string, EvaluatedBullet> _byId = new(StringComparer.Ordinal);
@@ -35,20 +35,20 @@ internal sealed class Playbook
         }
     }
 
-    /// <summary>All bullets, best first, hidden ones included.</summary>
+    /// <summary>All bullets, including hidden bullets, best first.</summary>
     public IReadOnlyList<EvaluatedBullet> All { get; }
 
-    /// <summary>The weights of authors that it was read with.</summary>
+    /// <summary>The author weights that were used to build the playbook.</summary>
     public AuthorWeights Weights { get; }
 
-    /// <summary>The playbook: bullets that are shown, best first.</summary>
+    /// <summary>The bullets that are shown to callers, best first.</summary>
     public IReadOnlyList<BulletView> Visible { get; }
 
-    /// <summary>Reads the playbook.</summary>
+    /// <summary>Builds the playbook.</summary>
     /// <param name="taskType">The task type.</param>
-    /// <param name="derived">What the kept runs show.</param>
-    /// <param name="reflected">What peers reflected.</param>
-    /// <param name="weights">The weights of authors.</param>
+    /// <param name="derived">The bullets derived from the stored runs.</param>
+    /// <param name="reflected">The counters and tombstones from peers' reflections.</param>
+    /// <param name="weights">The author weights.</param>
     public static Playbook Read(string taskType, IEnumerable<DerivedBullet> derived, PlaybookState reflected, AuthorWeights weights)
     {
         var drafts = new Dictionary<string, BulletDraft>(StringComparer.Ordinal);
@@ -96,9 +96,11 @@ internal sealed class Playbook
         BulletDraft DraftOf(string id, string section) => drafts.TryGetValue(id, out var known) ? known : drafts[id] = new BulletDraft(id, section, weights);
     }
 
-    /// <summary>How a bullet is spelt here, hidden or not; null when it is unknown.</summary>
+    /// <summary>Returns the section and spelling that this peer uses for a bullet, even if the bullet is hidden, or null if the bullet is unknown.</summary>
     public (string Section, string Text)? SpellingOf(string bulletId) => _spellings.TryGetValue(bulletId, out var spelling) ? spelling : null;
 
-    /// <summary>The bullet of that id, or the one that it was joined to as a near duplicate.</summary>
+    /// <summary>
+    /// Returns the bullet with the given id, or the bullet that represents it in a group of near duplicates. Returns null if the id is unknown.
+    /// </summary>
     public BulletView? Find(string bulletId) => _byId.GetValueOrDefault(bulletId)?.View;
 }

@@ -16,16 +16,16 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// The playbook of one task type (persistent, a child of <see cref="TaskTypeActor"/>): takes in reflections, this peer's and
-/// others', and the runs that are kept; has its own runs reflected on; prunes; and answers from <see cref="PlaybookCuratorState"/>.
-/// What it learns by itself it signs, journals and has gossiped as a delta.
+/// Maintains the playbook of one task type. This persistent child of <see cref="TaskTypeActor"/> ingests stored runs and the reflections of all peers, requests
+/// reflections on local runs, prunes bullets, and answers queries from <see cref="PlaybookCuratorState"/>. Local changes are signed, persisted and published by
+/// gossip as deltas.
 /// </summary>
 internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 {
     private const int EventsPerSnapshot = 200;
     private const int MaxExecutionLength = 64 * 1024;
 
-    // Reading the whole playbook for every record that comes would cost more than the records do.
+    // Pruning is batched, because rebuilding the playbook for every incoming record would cost more than ingesting the records.
     private static readonly TimeSpan PruneInterval = TimeSpan.FromSeconds(2);
 
     private readonly LearningServices _services;
@@ -75,7 +75,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     protected override bool KeepsEvents => false;
 
     protected override object Unwritten =>
-        new Refusal(ErrorCodes.JournalFailed, "The reflection could not be journalled and was not published; check the disk, or the database, and try again.");
+        new Refusal(ErrorCodes.JournalFailed, "Failed to persist the reflection, so it was not published. Check the disk or the database, then try again.");
 
     private void OnIngest(TaskTypeMessages.Ingest message)
     {
@@ -114,8 +114,8 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
             Sender.Tell(
                 new Refusal(
                     ErrorCodes.InvalidParams,
-                    $"Give 1 to {PlaybookRules.MaxInsights} insights, each a line of visible text (no control or invisible characters) of at most "
-                        + $"{PlaybookRules.MaxTextBytes} bytes."
+                    $"Invalid insights: expected 1 to {PlaybookRules.MaxInsights} insights, each a single line of at most "
+                        + $"{PlaybookRules.MaxTextBytes} bytes with no control or invisible characters."
                 )
             );
             return;
@@ -123,7 +123,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
         if (command.Execution?.Length > MaxExecutionLength)
         {
-            Sender.Tell(new Refusal(ErrorCodes.TooLarge, $"The execution has more than {MaxExecutionLength} characters; give the trajectory's id instead."));
+            Sender.Tell(new Refusal(ErrorCodes.TooLarge, $"The execution exceeds the maximum of {MaxExecutionLength} characters. Pass the trajectory id instead."));
             return;
         }
 
@@ -164,7 +164,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
         );
     }
 
-    /// <summary>The playbook, read again when its state or the trust has changed.</summary>
+    /// <summary>Returns the cached playbook, rebuilding it if the state or the trust table has changed.</summary>
     private Playbook Read()
     {
         var version = _services.Trust?.Version ?? 0;
@@ -179,8 +179,8 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Signs, journals and publishes this peer's deltas, then goes on. The last one completes the reflection on a run, if it comes from one. Deltas
-    /// that this peer does not keep are not published.
+    /// Signs, persists and publishes this peer's deltas, then invokes the callback. If the deltas come from a reflection on a run, the last delta marks that
+    /// run as reflected on. Deltas that do not change the local state are not published.
     /// </summary>
     private void PublishDeltas(IReadOnlyList<PlaybookDelta> deltas, Action then, ByteString? reflected = null)
     {
@@ -195,11 +195,11 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
             Keep(envelope, () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)), ReferenceEquals(envelope, news[^1]) ? reflected : null);
         }
 
-        // After what is being journalled, and at once when that is nothing.
+        // Runs after the pending events are persisted, or immediately if there are none.
         DeferAsync(deltas, _ => then());
     }
 
-    /// <summary>Journals the envelope when it changes the state, then continues.</summary>
+    /// <summary>Persists the envelope if it changes the state, then invokes the callback.</summary>
     private void Keep(SignedEnvelope envelope, Action then, ByteString? reflected = null)
     {
         if (ReferenceEquals(_state.Add(envelope, out _), _state))
@@ -242,7 +242,7 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
         PruneSoon();
     }
 
-    // Bullets that runs show are not pruned, so pruning waits until the runs are loaded.
+    // Bullets derived from runs must not be pruned, so pruning waits until the runs are loaded.
     private void PruneSoon()
     {
         if (_hasRuns && !Timers.IsTimerActive(nameof(PlaybookMessages.Prune)))

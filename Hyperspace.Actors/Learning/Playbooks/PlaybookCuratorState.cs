@@ -9,10 +9,12 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>What a peer's playbook of one task type follows from: the kept runs, and what was reflected. Immutable.</summary>
+/// <summary>The immutable inputs from which a task type's playbook is built: the stored runs and the reflection records.</summary>
 internal sealed class PlaybookCuratorState
 {
-    /// <summary>Own runs that are known to be reflected on: far more than are repeated after a crash.</summary>
+    /// <summary>
+    /// The maximum number of local runs that are tracked as reflected on. This far exceeds the number of runs that are redelivered after a crash.
+    /// </summary>
     public const int MaxReflected = 1_024;
 
     private readonly IReflector _reflector;
@@ -39,33 +41,33 @@ internal sealed class PlaybookCuratorState
     /// <summary>The task type.</summary>
     public string TaskType { get; }
 
-    /// <summary>The kept runs, best first.</summary>
+    /// <summary>The stored runs, best first.</summary>
     public IReadOnlyList<KeptTrajectory> Runs { get; }
 
-    /// <summary>What was reflected, and pruned.</summary>
+    /// <summary>The counters from reflections and the tombstones from pruning.</summary>
     public PlaybookState Playbook { get; }
 
-    /// <summary>What is kept of that as it was signed, most evidence first.</summary>
+    /// <summary>The signed envelopes of the stored counters and tombstones, by descending evidence.</summary>
     public IReadOnlyList<SignedEnvelope> Envelopes => field ??= [.. Playbook.Envelopes];
 
-    /// <summary>Nothing known yet.</summary>
+    /// <summary>Creates an empty state.</summary>
     public static PlaybookCuratorState Empty(string taskType, string self, IReflector reflector, PlaybookLimits? insights = null) =>
         new(taskType, reflector, [], null, PlaybookState.Empty(self, insights ?? PlaybookLimits.Default), []);
 
-    /// <summary>The state with other runs.</summary>
+    /// <summary>Returns the state with the stored runs replaced.</summary>
     public PlaybookCuratorState WithRuns(IReadOnlyList<KeptTrajectory> bestFirst) => new(TaskType, _reflector, bestFirst, null, Playbook, _reflected);
 
-    /// <summary>The state with an opened envelope. This very state when nothing changes; with a refusal when it is invalid.</summary>
+    /// <summary>Merges a verified envelope. Returns the same instance if nothing changes, and also sets a refusal if the envelope is invalid.</summary>
     public PlaybookCuratorState Add(SignedEnvelope envelope, out Refusal? refusal)
     {
         var playbook = Playbook.Merge(envelope, TaskType, out refusal);
         return ReferenceEquals(playbook, Playbook) ? this : new PlaybookCuratorState(TaskType, _reflector, Runs, _derived, playbook, _reflected);
     }
 
-    /// <summary>Whether a run of this peer's own was reflected on, as far as that is remembered.</summary>
+    /// <summary>Returns true if the local run is among the runs that were most recently reflected on.</summary>
     public bool HasReflected(ByteString trajectoryId) => _reflected.Contains(trajectoryId);
 
-    /// <summary>The state after runs of this peer's own were reflected on; empty ids are none.</summary>
+    /// <summary>Marks local runs as reflected on. Empty ids are ignored.</summary>
     public PlaybookCuratorState WithReflected(params IReadOnlyList<ByteString> trajectoryIds)
     {
         var reflected = _reflected.AddRange(trajectoryIds.Where(id => !id.IsEmpty));
@@ -80,8 +82,8 @@ internal sealed class PlaybookCuratorState
     }
 
     /// <summary>
-    /// The playbook as it reads with these weights. Runs of untrusted authors are used only while there are no others: made-up runs could decide
-    /// which side of a contrast is the good one.
+    /// Builds the playbook with the given weights. Runs by untrusted authors are used only if there are no other runs, because fabricated runs could decide
+    /// which side of a contrast appears successful.
     /// </summary>
     public Playbook Read(AuthorWeights weights)
     {
@@ -94,11 +96,11 @@ internal sealed class PlaybookCuratorState
         return Playbooks.Playbook.Read(TaskType, derived.Bullets, Playbook, weights);
     }
 
-    /// <summary>This peer's counters after a reflection; see <see cref="PlaybookState.Reflect"/>.</summary>
+    /// <summary>Returns deltas with this peer's counters after a reflection. See <see cref="PlaybookState.Reflect"/>.</summary>
     public IReadOnlyList<PlaybookDelta> Reflect(Reflection reflection, string? trajectoryId, Playbook read) =>
         Playbook.Reflect(TaskType, reflection, trajectoryId, read);
 
-    /// <summary>All that was reflected, in one canonical order: equal states give equal bytes.</summary>
+    /// <summary>Creates a snapshot of all reflection data in canonical order. Equal states serialize to identical bytes.</summary>
     public TaskTypeSnapshot ToSnapshot()
     {
         var snapshot = new TaskTypeSnapshot();

@@ -3,22 +3,22 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>Messages between a task type's entity, its playbook and its reflector; local only.</summary>
+/// <summary>In-process messages between a task type's entity, its playbook actor and its reflector.</summary>
 internal static class PlaybookMessages
 {
     /// <summary>
-    /// To the playbook: one of this peer's runs is recorded, and these bullets were handed out for it. It is reflected on once, however often this
-    /// message is repeated; the parent gets <see cref="TrajectoryMessages.OwnRunReflected"/> when that is journalled.
+    /// Notifies the playbook actor that a local run was recorded, and lists the bullets that were issued for the run. The run is reflected on only once, even
+    /// if this message is repeated. The parent receives <see cref="TrajectoryMessages.OwnRunReflected"/> after the reflection is persisted.
     /// </summary>
     public sealed record RunFinished(KeptTrajectory Run, IReadOnlyList<string> BulletIds);
 
-    /// <summary>To the playbook: prune useless bullets.</summary>
+    /// <summary>Instructs the playbook actor to prune ineffective bullets.</summary>
     public sealed class Prune
     {
-        /// <summary>The only one.</summary>
+        /// <summary>The singleton instance.</summary>
         public static Prune Instance { get; } = new();
     }
 
-    /// <summary>To the playbook: what was learnt from a run.</summary>
+    /// <summary>Delivers the reflection on a run to the playbook actor.</summary>
     public sealed record Reflected(Reflection Reflection, string TrajectoryId);
 }

@@ -5,17 +5,17 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The records of one signed delta.</summary>
-/// <param name="Insights">Counters.</param>
-/// <param name="Tombstones">Bullets that its author pruned.</param>
+/// <summary>The records in one signed playbook delta.</summary>
+/// <param name="Insights">The bullet counters.</param>
+/// <param name="Tombstones">The tombstones of the bullets that the delta's author pruned.</param>
 internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IReadOnlyList<TombstoneRecord> Tombstones)
 {
-    /// <summary>Reads an opened envelope; null with a refusal when its payload is no delta of that task type within the rules.</summary>
+    /// <summary>Reads the records from a verified envelope. Returns null and sets a refusal if the payload is not a valid delta for the task type.</summary>
     public static PlaybookRecords? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
         if (envelope.Bytes.Length > PlaybookRules.MaxEnvelopeBytes)
         {
-            refusal = new Refusal(ErrorCodes.TooLarge, $"A delta has at most {PlaybookRules.MaxEnvelopeBytes} bytes.");
+            refusal = new Refusal(ErrorCodes.TooLarge, $"The playbook delta exceeds the maximum of {PlaybookRules.MaxEnvelopeBytes} bytes.");
             return null;
         }
 
@@ -26,13 +26,13 @@ internal sealed record PlaybookRecords(IReadOnlyList<InsightRecord> Insights, IR
         }
         catch (InvalidProtocolBufferException e)
         {
-            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is no playbook delta: " + e.Message);
+            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is not a valid playbook delta: " + e.Message);
             return null;
         }
 
         refusal =
-            envelope.Type != EnvelopeTypes.PlaybookDelta ? new Refusal(ErrorCodes.BadEnvelope, $"An envelope of type {envelope.Type} holds no playbook delta.")
-            : delta.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The delta is of another task type than its topic.")
+            envelope.Type != EnvelopeTypes.PlaybookDelta ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a playbook delta.")
+            : delta.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The playbook delta's task type does not match the topic.")
             : PlaybookRules.Check(delta);
         var author = envelope.Author.ToString();
         return refusal is not null

@@ -10,34 +10,40 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>What bullets, their counters and tombstones must look like; pure.</summary>
+/// <summary>The validation rules for bullets, their counters, and tombstones.</summary>
 public static partial class PlaybookRules
 {
-    /// <summary>Most insights of one reflection.</summary>
+    /// <summary>The maximum number of insights in one reflection.</summary>
     public const int MaxInsights = 16;
 
-    /// <summary>Most bullets or tombstones of one delta: as long as one of them is kept, so is the whole of what was signed.</summary>
+    /// <summary>
+    /// The maximum number of bullets, and of tombstones, in one delta. The limit is small because the whole signed envelope is stored as long as any of its
+    /// records is.
+    /// </summary>
     public const int MaxBulletsPerDelta = 4;
 
-    /// <summary>Longest bullet, in UTF-8 bytes.</summary>
+    /// <summary>The maximum length of a bullet's text, in UTF-8 bytes.</summary>
     public const int MaxTextBytes = 1_024;
 
-    /// <summary>Most sources that a bullet names.</summary>
+    /// <summary>The maximum number of sources that a bullet lists.</summary>
     public const int MaxSources = 16;
 
-    /// <summary>Most authors that a tombstone names.</summary>
+    /// <summary>The maximum number of authors that a tombstone lists.</summary>
     public const int MaxAuthorsSeen = 24;
 
-    /// <summary>Largest delta envelope, in bytes.</summary>
+    /// <summary>The maximum size of a delta envelope in bytes.</summary>
     public const int MaxEnvelopeBytes = 12 * 1024;
 
-    /// <summary>Highest counter of one author.</summary>
+    /// <summary>The maximum value of one author's counter.</summary>
     public const ulong MaxCount = 1_000_000;
 
     private const int BulletIdLength = 32;
     private const int MaxPeerIdLength = 64;
 
-    /// <summary>The same on every peer: hash of task type, section and the text without case, spacing and final punctuation.</summary>
+    /// <summary>
+    /// Computes a bullet's id, which is the same on every peer. The id is a hash of the task type, the section and the text, ignoring case, spacing and final
+    /// punctuation.
+    /// </summary>
     public static string IdOf(string taskType, string section, string text)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -53,12 +59,12 @@ public static partial class PlaybookRules
         return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, BulletIdLength / 2);
     }
 
-    /// <summary>True for the form of a bullet's id.</summary>
+    /// <summary>Returns true if the string has the format of a bullet id.</summary>
     public static bool IsBulletId(string? text) => text is { Length: BulletIdLength } && text.All(char.IsAsciiHexDigitLower);
 
     /// <summary>
-    /// True for a sentence that may become a bullet: some text, bounded, on one line, one space between words, nothing in it that a reader
-    /// cannot see.
+    /// Returns true if the string is valid bullet text: a non-empty single line within the size limit, with single spaces between words and no invisible
+    /// characters.
     /// </summary>
     public static bool IsText(string? text) =>
         !string.IsNullOrWhiteSpace(text)
@@ -68,10 +74,12 @@ public static partial class PlaybookRules
         && Normalise(text).Length > 0
         && text == Spaced(text);
 
-    /// <summary>The text without spaces around it, and with one between its words, of whatever kind and number they are.</summary>
+    /// <summary>Trims the string and replaces each sequence of Unicode space characters with a single space.</summary>
     public static string Spaced(string text) => Spaces().Replace(text, " ").Trim();
 
-    /// <summary>The text on one line without what a reader cannot see, and without secrets; it may still be no bullet (<see cref="IsText"/>).</summary>
+    /// <summary>
+    /// Converts the string to a single line, removes invisible characters and redacts secrets. The result may still fail <see cref="IsText"/>.
+    /// </summary>
     public static string Sanitise(string text)
     {
         var line = new StringBuilder(Math.Min(text.Length, MaxTextBytes));
@@ -90,7 +98,7 @@ public static partial class PlaybookRules
         return Redaction.Apply(string.Join(' ', line.ToString().Split(' ', StringSplitOptions.RemoveEmptyEntries)));
     }
 
-    /// <summary>Null when the delta keeps the rules; else why not.</summary>
+    /// <summary>Validates a delta. Returns a refusal, or null if the delta is valid.</summary>
     public static Refusal? Check(PlaybookDelta delta)
     {
         if (!TrajectoryRules.IsTaskType(delta.TaskType))
@@ -101,17 +109,19 @@ public static partial class PlaybookRules
         return delta.Bullets.Count + delta.Tombstones.Count == 0 || Math.Max(delta.Bullets.Count, delta.Tombstones.Count) > MaxBulletsPerDelta
                 ? new Refusal(
                     ErrorCodes.TooLarge,
-                    $"A delta has 1 to {MaxBulletsPerDelta} bullets and as many tombstones, not {delta.Bullets.Count} and {delta.Tombstones.Count}."
+                    $"The delta has {delta.Bullets.Count} bullets and {delta.Tombstones.Count} tombstones. "
+                        + $"A delta must be non-empty and have at most {MaxBulletsPerDelta} of each."
                 )
             : !delta.Bullets.All(IsBullet)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
-                    "A bullet has a section of a-z and '-', a line of visible text, bounded counters, and trajectory ids as sources."
+                    "Invalid bullet: expected a section name of a-z and '-', a single line of visible text, counters within the limit, and "
+                        + "trajectory ids as sources."
                 )
             : !delta.Tombstones.All(IsTombstone)
                 ? new Refusal(
                     ErrorCodes.InvalidParams,
-                    $"A tombstone has a bullet's id and the bounded counters of at most {MaxAuthorsSeen} authors, in order."
+                    $"Invalid tombstone: expected a bullet id and valid counters for at most {MaxAuthorsSeen} authors, sorted by author."
                 )
             : null;
     }
@@ -137,7 +147,10 @@ public static partial class PlaybookRules
 
     private static bool IsBounded(BulletEvidence evidence) => evidence.Helpful <= MaxCount && evidence.Harmful <= MaxCount && evidence.Neutral <= MaxCount;
 
-    /// <summary>Control, format and private characters can hide text from people that models read; a lone surrogate is no text.</summary>
+    /// <summary>
+    /// Returns true if the character is visible. Control, format and private-use characters can carry text that models read but people cannot see. Lone
+    /// surrogates are rejected as invalid text.
+    /// </summary>
     private static bool IsVisible(Rune rune) =>
         rune != Rune.ReplacementChar
         && !IsDrawnAsNothing(rune.Value)
@@ -152,8 +165,8 @@ public static partial class PlaybookRules
             );
 
     /// <summary>
-    /// Letters and marks that are drawn as nothing: Unicode's Default_Ignorable_Code_Point (DerivedCoreProperties.txt) as far as no category
-    /// tells, and the blank Braille pattern.
+    /// Returns true for letters and marks that render as blank: the blank Braille pattern, and the Default_Ignorable_Code_Point characters (Unicode
+    /// DerivedCoreProperties.txt) that their category does not already exclude.
     /// </summary>
     private static bool IsDrawnAsNothing(int codePoint) =>
         codePoint

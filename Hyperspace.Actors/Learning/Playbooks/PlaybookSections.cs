@@ -2,27 +2,27 @@ using Hyperspace.Actors.Learning.Reflectors;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The headings of a playbook. Peers may use others; a reader shows what it gets.</summary>
+/// <summary>The well-known section names of a playbook. Peers may use other names, and readers display any section that they receive.</summary>
 internal static class PlaybookSections
 {
-    /// <summary>Which tools to use.</summary>
+    /// <summary>The section for advice on which tools to use.</summary>
     public const string Tools = "tools";
 
-    /// <summary>Which provider to call a tool at.</summary>
+    /// <summary>The section for advice on which provider of a tool to call.</summary>
     public const string Providers = "providers";
 
-    /// <summary>How to call a tool, in the form of <see cref="ParameterAdvice"/>.</summary>
+    /// <summary>The section for advice on how to call a tool, in the format of <see cref="ParameterAdvice"/>.</summary>
     public const string Parameters = ParameterAdvice.Section;
 
-    /// <summary>What goes wrong, and when.</summary>
+    /// <summary>The section for known failures and their conditions.</summary>
     public const string Pitfalls = "pitfalls";
 
-    /// <summary>How to go about a task.</summary>
+    /// <summary>The section for advice on how to approach a task.</summary>
     public const string Strategies = "strategies";
 
-    /// <summary>What was learnt otherwise.</summary>
+    /// <summary>The section for any other insights.</summary>
     public const string Insights = "insights";
 
-    /// <summary>Where a reflector that writes sentences may put them: the other sections are read by programs, and follow from runs alone.</summary>
+    /// <summary>The sections in which a reflector may write free text. The other sections are parsed by programs and are derived only from runs.</summary>
     public static IReadOnlyList<string> OfSentences { get; } = [Strategies, Pitfalls, Insights];
 }

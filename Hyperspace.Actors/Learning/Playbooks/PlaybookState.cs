@@ -5,23 +5,25 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>How many records (author × bullet) a task type's playbook keeps.</summary>
-/// <param name="Own">Counters of one's own; which of them stay is up to <see cref="OwnInsights"/>.</param>
-/// <param name="Others">Counters of everyone else together.</param>
-/// <param name="OwnTombstones">Bullets that this peer may prune for good; at the bound it prunes no more, so that none of them comes back.</param>
-/// <param name="OthersTombstones">Tombstones of everyone else together.</param>
-/// <param name="PerAuthor">Counters, and as many tombstones, of any other author.</param>
+/// <summary>The limits on the number of records stored for a task type's playbook. There is one record per author and bullet.</summary>
+/// <param name="Own">The maximum number of this peer's counters. <see cref="OwnInsights"/> selects the counters to evict.</param>
+/// <param name="Others">The maximum number of counters of all other authors combined.</param>
+/// <param name="OwnTombstones">
+/// The maximum number of bullets that this peer can prune permanently. At the limit the peer stops pruning instead of evicting tombstones, so that no pruned
+/// bullet reappears.
+/// </param>
+/// <param name="OthersTombstones">The maximum number of tombstones of all other authors combined.</param>
+/// <param name="PerAuthor">The maximum number of counters, and of tombstones, of any single other author.</param>
 internal sealed record PlaybookLimits(int Own, int Others, int OwnTombstones = 4_096, int OthersTombstones = 2_048, int PerAuthor = 512)
 {
-    /// <summary>512 counters of one's own and 2,048 of the others, of each as many as it keeps of its own.</summary>
+    /// <summary>The default limits: 512 local counters and 2,048 counters of other authors. The limit per other author equals the local limit.</summary>
     public static PlaybookLimits Default { get; } = new(512, 2_048);
 }
 
 /// <summary>
-/// What peers reflected on one task type, a CRDT: a grow-only counter per author and bullet, and a grow-only tombstone per
-/// author and bullet, each the latest that its author signed. Order, repetition and partitions make no difference. What
-/// runs themselves show is not in here: <see cref="IReflector"/> derives it from the kept runs. How it is read is up to
-/// <see cref="Playbook"/>, which never changes it.
+/// A CRDT that holds peers' reflections on one task type. For each author and bullet it stores the latest signed grow-only counter and grow-only tombstone. The
+/// state is independent of ordering, duplicates and network partitions. Bullets derived from runs are not stored here; <see cref="IReflector"/> computes them.
+/// <see cref="Playbook"/> interprets this state and never modifies it.
 /// </summary>
 internal sealed class PlaybookState
 {
@@ -45,24 +47,24 @@ internal sealed class PlaybookState
         _othersTombstones = othersTombstones;
     }
 
-    /// <summary>The peer id of whose records are one's own.</summary>
+    /// <summary>This peer's id.</summary>
     public string Self { get; }
 
-    /// <summary>All counters, those with most evidence first.</summary>
+    /// <summary>All counters, by descending evidence.</summary>
     public IReadOnlyList<InsightRecord> Records => field ??= [.. _own.Records.Concat(_others.Records).Order(InsightRecord.MostEvidenceFirst)];
 
-    /// <summary>All tombstones, those that cover most first.</summary>
+    /// <summary>All tombstones, by descending amount of covered evidence.</summary>
     public IReadOnlyList<TombstoneRecord> Tombstones =>
         field ??= [.. _ownTombstones.Records.Concat(_othersTombstones.Records).Order(TombstoneRecord.MostSeenFirst)];
 
-    /// <summary>What is kept, as it was signed: most evidence first, each envelope once.</summary>
+    /// <summary>The distinct signed envelopes of the stored records, by descending evidence.</summary>
     public IEnumerable<SignedEnvelope> Envelopes =>
         Records
             .Select(record => record.Envelope)
             .Concat(Tombstones.Select(tombstone => tombstone.Envelope))
             .DistinctBy(envelope => envelope.Id, StringComparer.Ordinal);
 
-    /// <summary>Nothing reflected yet.</summary>
+    /// <summary>Creates an empty state.</summary>
     public static PlaybookState Empty(string self, PlaybookLimits limits) =>
         new(
             self,
@@ -72,14 +74,14 @@ internal sealed class PlaybookState
             AuthorPool<TombstoneRecord>.Empty(limits.OthersTombstones, limits.PerAuthor, TombstoneRecord.MostSeenFirst)
         );
 
-    /// <summary>This peer's own counters of a bullet, if it has any.</summary>
+    /// <summary>Returns this peer's counters for a bullet, or null if there are none.</summary>
     public InsightRecord? OwnRecord(string bulletId) => _own.Find(Self, bulletId);
 
-    /// <summary>The state with an opened envelope; this very state when nothing changes. With a refusal when it is invalid.</summary>
+    /// <summary>Merges a verified envelope. Returns the same instance if nothing changes, and also sets a refusal if the envelope is invalid.</summary>
     public PlaybookState Merge(SignedEnvelope envelope, string taskType, out Refusal? refusal) =>
         PlaybookRecords.Read(envelope, taskType, out refusal) is { } records ? Merge(records) : this;
 
-    /// <summary>The state with these records; this very state when they are known or rank behind full pools.</summary>
+    /// <summary>Merges the records. Returns the same instance if all of them are already known or rank too low for a full pool.</summary>
     public PlaybookState Merge(PlaybookRecords records)
     {
         var (own, others, ownTombstones, othersTombstones) = (_own, _others, _ownTombstones, _othersTombstones);
@@ -107,13 +109,13 @@ internal sealed class PlaybookState
     }
 
     /// <summary>
-    /// This peer's counters after a reflection: absolute values, in deltas that fit the rules. A run that a bullet was reflected on before does not
-    /// count again; nor does credit for a bullet without a reflection (what runs show is credited by the runs). Empty when nothing changes.
+    /// Returns valid deltas with the absolute values of this peer's counters after a reflection, or an empty list if nothing changes. A run counts only once
+    /// per bullet. Tags on bullets that have no reflection record are ignored, because derived bullets are credited by the runs themselves.
     /// </summary>
     /// <param name="taskType">The task type.</param>
-    /// <param name="reflection">Sentences and credits.</param>
-    /// <param name="trajectoryId">The run that was reflected on, if it is one that has an id.</param>
-    /// <param name="read">This state as it reads here: bullets of others are signed in the spelling that is shown.</param>
+    /// <param name="reflection">The new insights and the tags of existing bullets.</param>
+    /// <param name="trajectoryId">The id of the run that was reflected on, or null if the run has no id.</param>
+    /// <param name="read">The playbook built from this state. Other authors' bullets are signed with the spelling that this playbook shows.</param>
     public IReadOnlyList<PlaybookDelta> Reflect(string taskType, Reflection reflection, string? trajectoryId, Playbook read)
     {
         var counts = new Dictionary<string, BulletCount>(StringComparer.Ordinal);
@@ -137,7 +139,7 @@ internal sealed class PlaybookState
 
         void Count(string id, BulletEffect? effect, Func<BulletCount> fresh)
         {
-            // Dropped counters continue from what the tombstone covers, or they would be covered again.
+            // An evicted counter resumes from the values in the tombstone. If it restarted at zero, the tombstone would cover the new evidence.
             var mine = OwnRecord(id)?.Count ?? (_ownTombstones.Find(Self, id)?.Of(Self) is { } covered ? Covered(fresh(), covered) : null);
             if (counts.ContainsKey(id) || (mine is not null && (effect is null || (trajectoryId is not null && mine.Sources.Contains(trajectoryId)))))
             {
@@ -150,7 +152,7 @@ internal sealed class PlaybookState
             count.Neutral = Math.Min(PlaybookRules.MaxCount, count.Neutral + (effect == BulletEffect.Neutral ? 1UL : 0));
             if (trajectoryId is not null)
             {
-                // The newest sources stay: they are the ones that may be reflected on again.
+                // Keep the newest sources, because those runs are the most likely to be reflected on again.
                 count.Sources.Add(trajectoryId);
                 while (count.Sources.Count > PlaybookRules.MaxSources)
                 {
@@ -169,11 +171,12 @@ internal sealed class PlaybookState
     }
 
     /// <summary>
-    /// This peer's tombstones of useless bullets, over the evidence of authors with earned trust: a tombstone is permanent, and provisional trust is
-    /// not. Own tombstones are never dropped: when their pool is full, such bullets are hidden by their counters alone. Null when nothing changes.
+    /// Returns a delta with this peer's tombstones for ineffective bullets, or null if nothing changes. Only evidence from authors with earned trust counts,
+    /// because a tombstone is permanent and provisional trust is not. Local tombstones are never evicted. When their pool is full, ineffective bullets are
+    /// hidden based on their counters alone.
     /// </summary>
     /// <param name="taskType">The task type.</param>
-    /// <param name="read">This state as it reads here.</param>
+    /// <param name="read">The playbook built from this state.</param>
     public PlaybookDelta? Prune(string taskType, Playbook read)
     {
         var earned = read.Weights.Earned;

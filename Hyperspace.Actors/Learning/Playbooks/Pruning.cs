@@ -3,15 +3,18 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>A bullet, and what is to become of it here.</summary>
-/// <param name="View">As callers see it.</param>
-/// <param name="Members">Ids of the near-equal bullets that it stands for, its own among them.</param>
-/// <param name="Evidence">Everyone's evidence that counts, weighed.</param>
-/// <param name="IsHidden">It is not shown.</param>
-/// <param name="IsToBePruned">By the evidence of authors with earned trust it is useless, and this peer has no tombstone of it.</param>
+/// <summary>A bullet together with this peer's decision on whether to hide or prune it.</summary>
+/// <param name="View">The bullet as it is returned to callers.</param>
+/// <param name="Members">The ids of the near-duplicate bullets in the group, including this bullet's id.</param>
+/// <param name="Evidence">The weighted evidence of all authors, excluding evidence that tombstones cover.</param>
+/// <param name="IsHidden">Whether the bullet is hidden from callers.</param>
+/// <param name="IsToBePruned">
+/// Whether this peer should write a tombstone, because evidence from authors with earned trust shows that the bullet is ineffective and no local tombstone
+/// covers that evidence.
+/// </param>
 internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Members, WeighedEvidence Evidence, bool IsHidden, bool IsToBePruned)
 {
-    /// <summary>Bullets of trusted authors first, then proven ones, then by score; a total order.</summary>
+    /// <summary>A total order: bullets with trusted authors first, then proven bullets, then by descending score.</summary>
     public static IComparer<EvaluatedBullet> BestFirst { get; } =
         Comparer<EvaluatedBullet>.Create(
             (a, b) =>
@@ -26,27 +29,30 @@ internal sealed record EvaluatedBullet(BulletView View, IReadOnlyList<string> Me
 }
 
 /// <summary>
-/// Which bullets are shown; pure (docs/decisions, ADR-0021). Without a tombstone, a bullet is hidden when it does no good by
-/// all the evidence, once there is enough. With one, what the tombstone has seen counts no more: the bullet stays hidden
-/// until enough new evidence, of more than one author, speaks for it.
+/// Decides which bullets are shown (docs/decisions, ADR-0021). A bullet without a tombstone is hidden once there is enough evidence that it is ineffective. For
+/// a bullet with a tombstone, the evidence that the tombstone covers no longer counts. That bullet stays hidden until enough new evidence from more than one
+/// author supports it.
 /// </summary>
 internal static class Pruning
 {
-    /// <summary>Outcomes that must be in before a bullet is pruned, and new helpful ones before it is shown again.</summary>
+    /// <summary>The minimum number of outcomes before a bullet is pruned, and the minimum number of new helpful outcomes before it is shown again.</summary>
     public const ulong MinimumEvidence = 3;
 
-    /// <summary>Authors that must have seen it help before it is shown again, unless this peer itself has.</summary>
+    /// <summary>
+    /// The minimum number of authors that must report a pruned bullet as helpful before it is shown again. Does not apply if this peer has enough helpful
+    /// outcomes itself.
+    /// </summary>
     public const int RevivingAuthors = 2;
 
-    /// <summary>Trust that the authors of tombstones need together, in thousandths, before a peer that has none of its own follows them.</summary>
+    /// <summary>The combined trust, in thousandths, that the authors of tombstones need before a peer without a tombstone of its own honors them.</summary>
     public const ulong TombstoneWeight = WeighedEvidence.Unit / 2;
 
-    /// <summary>Most tombstones of others that are evaluated for one bullet: those of the most trusted authors.</summary>
+    /// <summary>The maximum number of other authors' tombstones that are evaluated for one bullet. The most trusted authors take precedence.</summary>
     public const int MaxTombstones = 16;
 
     private const ulong Enough = MinimumEvidence * WeighedEvidence.Unit;
 
-    /// <summary>Evaluates a group of near duplicates; the first one gives it its id and text.</summary>
+    /// <summary>Evaluates a group of near duplicates. The first bullet provides the group's id and text.</summary>
     public static EvaluatedBullet Evaluate(IReadOnlyList<BulletDraft> group, AuthorWeights weights)
     {
         var (all, beyond, isPruned) = EvidenceOf(group, weights);
@@ -61,7 +67,7 @@ internal static class Pruning
         );
     }
 
-    /// <summary>ACE's "problematic" and "unused", once there is enough evidence for either.</summary>
+    /// <summary>Returns true if there is enough evidence that a bullet is "problematic" or "unused", as defined by ACE.</summary>
     public static bool DoesNoGood(WeighedEvidence evidence) =>
         evidence.IsProven ? evidence.Harmful >= evidence.Helpful && evidence.Helpful + evidence.Harmful >= Enough : evidence.Neutral >= Enough;
 
@@ -77,7 +83,7 @@ internal static class Pruning
         return DoesNoGood(Weigh(beyond, earned)) || (!isPrunedHere && DoesNoGood(Weigh(all, earned)));
     }
 
-    /// <summary>Everyone's evidence; what of it goes beyond the tombstones that hold; and whether any do.</summary>
+    /// <summary>Returns all evidence by author, the evidence that the effective tombstones do not cover, and whether any tombstone is in effect.</summary>
     private static (Dictionary<string, BulletEvidence> All, Dictionary<string, BulletEvidence> Beyond, bool IsPruned) EvidenceOf(
         IReadOnlyList<BulletDraft> group,
         AuthorWeights weights
@@ -109,8 +115,8 @@ internal static class Pruning
         );
 
     /// <summary>
-    /// The tombstones that hold here: the peer's own always; those of others when they are trusted enough together, unless
-    /// this peer's own runs speak for the bullet. Null when none does.
+    /// Returns the tombstones that are in effect on this peer, or null if there are none. A local tombstone is always in effect. Other authors' tombstones are
+    /// in effect if their combined trust is high enough, unless this peer's runs support the bullet.
     /// </summary>
     private static List<TombstoneRecord>? InEffect(BulletDraft draft, AuthorWeights weights)
     {
@@ -129,7 +135,7 @@ internal static class Pruning
     }
 
     /// <summary>
-    /// What is covered of an author's counters: as much as this peer's own tombstone covers, or those of authors with enough trust together.
+    /// Returns the part of an author's counters that is covered, either by this peer's tombstone or by the tombstones of authors with enough combined trust.
     /// </summary>
     private static BulletEvidence SeenOf(string author, List<TombstoneRecord> tombstones, AuthorWeights weights)
     {
@@ -159,7 +165,7 @@ internal static class Pruning
     private static WeighedEvidence Weigh(Dictionary<string, BulletEvidence> evidence, AuthorWeights weights) =>
         evidence.Aggregate(default(WeighedEvidence), (sum, entry) => sum.Plus(entry.Value.CappedAt(Playbook.AuthorCap), weights.Of(entry.Key)));
 
-    // What a clock may show that is wrong, and no time.
+    // The latest representable time. A larger timestamp comes from a faulty clock or means that there is no timestamp.
     private static readonly ulong LatestMs = (ulong)DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     private static BulletView ViewOf(IReadOnlyList<BulletDraft> group, Dictionary<string, BulletEvidence> all, double score, AuthorWeights weights)
@@ -172,7 +178,10 @@ internal static class Pruning
         };
     }
 
-    /// <summary>Every author's first before any second, the most trusted authors first; untrusted authors only while there are no others.</summary>
+    /// <summary>
+    /// Selects the sources to list for a bullet. Every author's first source is selected before any author's second, starting with the most trusted author.
+    /// Untrusted authors are used only if there are no trusted authors.
+    /// </summary>
     private static IReadOnlyList<string> SourcesOf(IReadOnlyList<BulletDraft> group, AuthorWeights weights)
     {
         var mostTrusted = Comparer<BulletSource>.Create(

@@ -4,13 +4,13 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>That an author pruned a bullet and on what evidence, with the envelope that proves it.</summary>
+/// <summary>A record that an author pruned a bullet, with the evidence behind that decision and the signed envelope.</summary>
 internal sealed class TombstoneRecord : IBulletRecord
 {
     private readonly FrozenDictionary<string, BulletEvidence> _seen;
     private readonly BulletEvidence _others;
 
-    /// <summary>Of a tombstone within the rules.</summary>
+    /// <summary>Creates a record from a validated tombstone.</summary>
     public TombstoneRecord(BulletTombstone tombstone, SignedEnvelope envelope)
     {
         BulletId = tombstone.BulletId;
@@ -26,10 +26,13 @@ internal sealed class TombstoneRecord : IBulletRecord
     /// <inheritdoc/>
     public string Author { get; }
 
-    /// <summary>What the author signed.</summary>
+    /// <summary>The envelope that the author signed.</summary>
     public SignedEnvelope Envelope { get; }
 
-    /// <summary>A total order: an author's tombstone of a bullet only grows, so of two the one that covers more is the later one.</summary>
+    /// <summary>
+    /// A total order that puts tombstones that cover more evidence first. A tombstone only grows, so for the same author and bullet the newer tombstone sorts
+    /// first.
+    /// </summary>
     public static IComparer<TombstoneRecord> MostSeenFirst { get; } =
         Comparer<TombstoneRecord>.Create(
             (a, b) =>
@@ -42,13 +45,14 @@ internal sealed class TombstoneRecord : IBulletRecord
         );
 
     /// <summary>
-    /// A tombstone over these counters and over what <paramref name="known"/>, the author's last one, covers, which may have been displaced since;
-    /// null when nothing changes. It always names its author, if that has counted anything, and never covers less than the last one.
+    /// Creates a tombstone that covers the given counters and everything that <paramref name="known"/> covers, including counters that have since been evicted.
+    /// Returns null if nothing changes. The tombstone always lists its own author if that author has counters, and never covers less than the previous
+    /// tombstone.
     /// </summary>
-    /// <param name="bulletId">The bullet.</param>
-    /// <param name="records">Counters of trusted authors: only evidence beyond the covered one counts again.</param>
-    /// <param name="self">The tombstone's author.</param>
-    /// <param name="known">Its last tombstone of the bullet.</param>
+    /// <param name="bulletId">The bullet's id.</param>
+    /// <param name="records">The counters of trusted authors to cover. Only evidence beyond these values will count afterward.</param>
+    /// <param name="self">The peer id of the tombstone's author.</param>
+    /// <param name="known">The author's previous tombstone for the bullet, or null if there is none.</param>
     public static BulletTombstone? Covering(string bulletId, IEnumerable<InsightRecord> records, string self, TombstoneRecord? known)
     {
         var seen = new Dictionary<string, BulletEvidence>(known?._seen ?? FrozenDictionary<string, BulletEvidence>.Empty, StringComparer.Ordinal);
@@ -68,7 +72,7 @@ internal sealed class TombstoneRecord : IBulletRecord
             return null;
         }
 
-        // A place is reserved for this peer itself, so that no other author has to be removed for it later.
+        // Reserve a slot for this peer, so that no other author has to be removed to make room for it later.
         var places = PlaybookRules.MaxAuthorsSeen - (seen.ContainsKey(self) ? 0 : 1);
         var ranked = seen.OrderByDescending(entry => entry.Key == self)
             .ThenByDescending(entry => entry.Value.Total)
@@ -80,10 +84,10 @@ internal sealed class TombstoneRecord : IBulletRecord
         return tombstone;
     }
 
-    /// <summary>What it covers of an author's counters.</summary>
+    /// <summary>Returns the part of an author's counters that this tombstone covers. Authors that are not listed share one entry.</summary>
     public BulletEvidence SeenOf(string author) => _seen.TryGetValue(author, out var seen) ? seen : _others;
 
-    /// <summary>What it covers of an author that it names; null for others.</summary>
+    /// <summary>Returns the covered counters of an author, or null if the tombstone does not list the author.</summary>
     public BulletEvidence? Of(string author) => _seen.TryGetValue(author, out var seen) ? seen : null;
 
     private ulong Sum() => _seen.Values.Aggregate(_others.Total, (sum, seen) => sum + seen.Total);

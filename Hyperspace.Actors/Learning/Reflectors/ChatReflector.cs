@@ -4,15 +4,15 @@ using Microsoft.Extensions.AI;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Lets a model reflect on a run. After a failed run it is asked up to <see cref="MaxRounds"/> times, to check and refine its answer (ACE,
-/// arXiv:2510.04618); after any other once. A few calls at a time, each with a time-out.
+/// Reflects on a run by using a chat model. For a failed run, the model is called up to <see cref="MaxRounds"/> times to check and refine its response (ACE,
+/// arXiv:2510.04618). For any other run, it is called once. Concurrent calls are limited, and each call has a timeout.
 /// </summary>
 internal sealed class ChatReflector : IRunReflector, IDisposable
 {
-    /// <summary>Most rounds of one reflection.</summary>
+    /// <summary>The maximum number of model calls for one reflection.</summary>
     public const int MaxRounds = 3;
 
-    /// <summary>How long one round may take.</summary>
+    /// <summary>The default timeout for one model call.</summary>
     public static readonly TimeSpan RoundTimeout = TimeSpan.FromSeconds(60);
 
     private const int MaxConcurrent = 2;
@@ -23,10 +23,10 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
     private readonly TimeSpan _timeout;
     private readonly SemaphoreSlim _calls = new(MaxConcurrent);
 
-    /// <summary>Over any chat client, which it then owns.</summary>
-    /// <param name="model">The model.</param>
-    /// <param name="time">The time by which it is waited for.</param>
-    /// <param name="timeout">How long one round may take; <see cref="RoundTimeout"/> unless given.</param>
+    /// <summary>Creates a reflector that takes ownership of the chat client.</summary>
+    /// <param name="model">The chat client.</param>
+    /// <param name="time">The time source for timeouts.</param>
+    /// <param name="timeout">The timeout for one model call. The default is <see cref="RoundTimeout"/>.</param>
     public ChatReflector(IChatClient model, TimeProvider time, TimeSpan? timeout = null)
     {
         _model = model;
@@ -35,7 +35,7 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
     }
 
     /// <inheritdoc/>
-    /// <exception cref="ModelAnswerException">The first answer is not of the form that was asked for.</exception>
+    /// <exception cref="ModelAnswerException">The model's first response does not have the requested format.</exception>
     public async Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken)
     {
         await _calls.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -68,7 +68,7 @@ internal sealed class ChatReflector : IRunReflector, IDisposable
             }
             catch (Exception e) when (last is not null && !cancellationToken.IsCancellationRequested && e is not OutOfMemoryException)
             {
-                return last; // What was said before holds.
+                return last; // Fall back to the previous round's result.
             }
 
             var reflection = ReflectionAnswer.Read(answer, finished, out var reason);

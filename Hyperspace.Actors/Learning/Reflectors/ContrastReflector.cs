@@ -5,13 +5,12 @@ using Hyperspace.Actors.Replication;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Learns from the contrast of runs that went well with runs that went badly, without a model: which tool and which
-/// provider to call, which parameters made the difference, which errors to expect (the reflector of ACE,
-/// arXiv:2510.04618, reduced to what can be counted). Pure and deterministic.
+/// Derives bullets without a model by contrasting successful runs with failed runs. The bullets state which tool and provider to call, which parameters matter,
+/// and which errors to expect. This is a deterministic, counting-only version of the ACE reflector (arXiv:2510.04618).
 /// </summary>
 internal sealed class ContrastReflector : IReflector
 {
-    /// <summary>Most runs of either outcome that are compared; every author's best come first.</summary>
+    /// <summary>The maximum number of failed runs, and of other runs, to compare. Each author's best runs are selected first.</summary>
     public const int MaxRuns = 512;
 
     /// <inheritdoc/>
@@ -26,7 +25,7 @@ internal sealed class ContrastReflector : IReflector
             bullets.AddRange(findings.Select(finding => finding.Bullet));
             bullets.AddRange(Pitfalls(tool.Key, [.. tool]));
 
-            // A failure that a parameter explains is not held against the tool.
+            // A failure that a parameter explains does not count against the tool.
             var explained = findings.SelectMany(finding => finding.Bullet.Context).ToHashSet();
             var judged = tool.Where(call => !explained.Contains(call.Run) || call.Run.IsSuccess).ToList();
             bullets.AddRange(
@@ -58,7 +57,10 @@ internal sealed class ContrastReflector : IReflector
     private static IEnumerable<KeptTrajectory> Fairly(IEnumerable<KeptTrajectory> runs) =>
         FairShare.Order(runs, KeptTrajectory.BestFirst, run => run.Author).Take(MaxRuns);
 
-    /// <summary>For each choice: advice to take it when runs succeeded with it, advice against it when all of them failed while other runs succeeded.</summary>
+    /// <summary>
+    /// Derives a bullet for each choice of tool or provider. The bullet recommends the choice if any run succeeded with it, and warns against it if all of its
+    /// runs failed while other runs succeeded.
+    /// </summary>
     private static IEnumerable<DerivedBullet> Choices(
         string section,
         IEnumerable<RunToolCall> calls,
@@ -82,7 +84,7 @@ internal sealed class ContrastReflector : IReflector
         }
     }
 
-    /// <summary>Of a run that succeeded, its last good call: the earlier ones may have been tries.</summary>
+    /// <summary>Returns the last successful call of each successful run. Earlier calls may have been trial and error.</summary>
     private static IEnumerable<RunToolCall> GoodCalls(IEnumerable<RunToolCall> calls) =>
         calls.Where(call => call.Run.IsSuccess && call.Ok).GroupBy(call => call.Run.Id, StringComparer.Ordinal).Select(run => run.Last());
 
@@ -110,7 +112,9 @@ internal sealed class ContrastReflector : IReflector
         }
     }
 
-    /// <summary>What all failing calls have in common and no good one: a parameter left out, or a value.</summary>
+    /// <summary>
+    /// Describes a missing parameter or a parameter value that occurs in all failing calls and in no successful call. Returns an empty string if there is none.
+    /// </summary>
     private static string ConditionOf(IReadOnlyList<RunToolCall> failing, IReadOnlyList<RunToolCall> fine)
     {
         var absent = fine[0]

@@ -2,12 +2,12 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>A bullet that follows from runs.</summary>
-/// <param name="Section">"tools", "providers", "parameters" or "pitfalls".</param>
-/// <param name="Text">What to do, a sentence.</param>
-/// <param name="Helpful">Runs that speak for it.</param>
-/// <param name="Harmful">Runs that speak against it.</param>
-/// <param name="Context">Further runs that it was drawn from, as the failures that it explains.</param>
+/// <summary>A bullet that is derived from stored runs.</summary>
+/// <param name="Section">The section name: "tools", "providers", "parameters" or "pitfalls".</param>
+/// <param name="Text">The advice, as one sentence.</param>
+/// <param name="Helpful">The runs that support the bullet.</param>
+/// <param name="Harmful">The runs that contradict the bullet.</param>
+/// <param name="Context">Other runs that the bullet was derived from, such as the failures that it explains.</param>
 internal sealed record DerivedBullet(
     string Section,
     string Text,
@@ -17,12 +17,12 @@ internal sealed record DerivedBullet(
 );
 
 /// <summary>
-/// Turns runs into bullets. It must be a pure function of the set of runs: peers that keep the same runs then have
-/// the same playbook, whatever came first.
+/// Derives bullets from runs. An implementation must be a pure function of the set of runs, so that peers with the same runs have the same playbook regardless
+/// of arrival order.
 /// </summary>
 internal interface IReflector
 {
-    /// <summary>The bullets of one task type.</summary>
-    /// <param name="runs">All kept runs of the task type, best first.</param>
+    /// <summary>Derives the bullets of one task type.</summary>
+    /// <param name="runs">All stored runs of the task type, best first.</param>
     IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<KeptTrajectory> runs);
 }

@@ -3,32 +3,34 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>One of this peer's own runs, finished.</summary>
+/// <summary>A finished local run that is ready for reflection.</summary>
 /// <param name="TaskType">The task type.</param>
-/// <param name="Run">The run, as it was signed: without secrets.</param>
-/// <param name="Used">The bullets that were handed out for it.</param>
+/// <param name="Run">The run as it was signed, with secrets redacted.</param>
+/// <param name="Used">The bullets that were issued for the run.</param>
 internal sealed record FinishedRun(string TaskType, KeptTrajectory Run, IReadOnlyList<BulletView> Used);
 
 /// <summary>
-/// ACE's reflector (arXiv:2510.04618): decides for each bullet that a run used whether it helped, and proposes new ones. For bullets that follow from
-/// all runs together see <see cref="IReflector"/>.
+/// The ACE reflector (arXiv:2510.04618), which decides whether each bullet used in a run was helpful and proposes new bullets. For bullets that are derived
+/// from all runs together, see <see cref="IReflector"/>.
 /// </summary>
 internal interface IRunReflector
 {
-    /// <summary>Reflects on one run. Any exception is a failed reflection, and does not count against the run.</summary>
+    /// <summary>Reflects on one run. Any exception is treated as a failed reflection and does not count against the run.</summary>
     Task<Reflection> ReflectAsync(FinishedRun finished, CancellationToken cancellationToken);
 }
 
-/// <summary>Needs no model: a run that went well speaks for every bullet that it used, one that went badly against them.</summary>
+/// <summary>
+/// A reflector that needs no model. Every bullet used in a successful run is tagged as helpful, and every bullet used in a failed run as harmful.
+/// </summary>
 internal sealed class OutcomeReflector : IRunReflector
 {
-    /// <summary>The effect that the outcome implies for every bullet that the run used; pure.</summary>
+    /// <summary>Returns the effect that the run's outcome implies for the bullets that it used.</summary>
     public static BulletEffect EffectOf(KeptTrajectory run) =>
         run.IsSuccess ? BulletEffect.Helpful
         : run.IsFailure ? BulletEffect.Harmful
         : BulletEffect.Neutral;
 
-    /// <summary>Tags by the outcome; pure.</summary>
+    /// <summary>Tags each bullet that the run used according to the run's outcome.</summary>
     public static Reflection Reflect(FinishedRun finished) => new([.. finished.Used.Select(bullet => new BulletTag(bullet.Id, EffectOf(finished.Run)))], []);
 
     /// <inheritdoc/>

@@ -3,20 +3,19 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// The form of a bullet in section "parameters", which people and programs read alike:
-/// <c>Call docs-search with mode="any"; mode="all", or leaving it out, failed.</c> or
-/// <c>Call docs-search without mode; mode="all" failed.</c>
+/// A bullet in the "parameters" section, in a format that both people and programs can read. Examples: <c>Call docs-search with mode="any"; mode="all", or
+/// leaving it out, failed.</c> and <c>Call docs-search without mode; mode="all" failed.</c>
 /// </summary>
 /// <param name="Tool">The tool's name, without its provider.</param>
-/// <param name="Key">The parameter.</param>
-/// <param name="JsonValue">Its value as JSON, or null when the parameter is to be left out.</param>
+/// <param name="Key">The parameter name.</param>
+/// <param name="JsonValue">The recommended value as JSON, or null if the parameter should be omitted.</param>
 public sealed partial record ParameterAdvice(string Tool, string Key, string? JsonValue)
 {
-    /// <summary>The section that holds these bullets.</summary>
+    /// <summary>The name of the playbook section that contains parameter advice.</summary>
     public const string Section = "parameters";
 
-    /// <summary>The bullet's text.</summary>
-    /// <param name="failed">Values as JSON that failed; null for leaving the parameter out.</param>
+    /// <summary>Formats the bullet's text. The text is hashed into the bullet's id, so its wording must be the same on every peer.</summary>
+    /// <param name="failed">The values that failed, as JSON. A null element stands for omitting the parameter.</param>
     public string ToText(IReadOnlyList<string?> failed)
     {
         var values = failed.Where(value => value is not null).Select(value => $"{Key}={value}").ToList();
@@ -26,7 +25,7 @@ public sealed partial record ParameterAdvice(string Tool, string Key, string? Js
         return $"{advice}; {bad}{absent} failed.";
     }
 
-    /// <summary>Reads what <see cref="ToText"/> wrote; null for any other text.</summary>
+    /// <summary>Parses a string produced by <see cref="ToText"/>. Returns null for any other string.</summary>
     public static ParameterAdvice? TryParse(string text)
     {
         var match = Form().Match(text);

@@ -2,19 +2,19 @@ using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>Finds the parameters that distinguish a tool's good calls from its bad ones; pure.</summary>
+/// <summary>Finds the parameters that distinguish a tool's successful calls from its failed calls.</summary>
 internal static class ParameterContrast
 {
     private const int MaxFailedValues = 3;
     private const int NearUniqueFrom = 4;
 
-    /// <summary>A parameter that made the difference, with the failures that it explains.</summary>
+    /// <summary>A parameter that affected the outcome, with the failures that it explains.</summary>
     public sealed record Finding(ParameterAdvice Advice, DerivedBullet Bullet);
 
-    /// <summary>Compares the calls of one tool.</summary>
+    /// <summary>Compares the calls of one tool and returns the parameters that affected the outcome.</summary>
     /// <param name="tool">The tool's name.</param>
-    /// <param name="good">Calls that their runs' success rests on.</param>
-    /// <param name="bad">Calls of failed runs, and failed calls of others.</param>
+    /// <param name="good">The calls that led to a successful run.</param>
+    /// <param name="bad">All calls in failed runs, and the failed calls in other runs.</param>
     public static IEnumerable<Finding> Find(string tool, IReadOnlyList<RunToolCall> good, IReadOnlyList<RunToolCall> bad)
     {
         good = [.. good.Where(call => call.Parameters is not null)];
@@ -66,7 +66,7 @@ internal static class ParameterContrast
         );
     }
 
-    /// <summary>Runs by the value of a key; the empty string stands for leaving it out, which no JSON value is.</summary>
+    /// <summary>Groups runs by the value of a parameter. An omitted parameter is represented by the empty string, which is never a valid JSON value.</summary>
     private static Dictionary<string, HashSet<KeptTrajectory>> RunsByValue(IEnumerable<RunToolCall> calls, string key)
     {
         var runs = new Dictionary<string, HashSet<KeptTrajectory>>(StringComparer.Ordinal);
@@ -79,7 +79,7 @@ internal static class ParameterContrast
         return runs;
     }
 
-    /// <summary>Values that are different nearly every time are data, not settings.</summary>
+    /// <summary>Returns true if a parameter has a different value in most calls, which indicates data and not a setting.</summary>
     private static bool IsNearUnique(IReadOnlyList<RunToolCall> good, IReadOnlyList<RunToolCall> bad, string key)
     {
         var values = good.Concat(bad).Select(call => call.Parameters!.GetValueOrDefault(key)).Where(value => value is not null).ToList();

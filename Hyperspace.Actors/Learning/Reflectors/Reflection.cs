@@ -2,34 +2,34 @@ using Hyperspace.Actors.Learning.Playbooks;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>What a bullet did in a run that used it (the tags of ACE's reflector, arXiv:2510.04618).</summary>
+/// <summary>The effect of a bullet on a run that used it. These are the tags of the ACE reflector (arXiv:2510.04618).</summary>
 internal enum BulletEffect
 {
-    /// <summary>It made no difference.</summary>
+    /// <summary>The bullet had no effect on the run.</summary>
     Neutral,
 
-    /// <summary>It made the run better.</summary>
+    /// <summary>The bullet improved the run.</summary>
     Helpful,
 
-    /// <summary>It made the run worse.</summary>
+    /// <summary>The bullet made the run worse.</summary>
     Harmful,
 }
 
-/// <summary>A bullet that a run used, and what it did there.</summary>
+/// <summary>A bullet that a run used, and its effect on that run.</summary>
 internal sealed record BulletTag(string BulletId, BulletEffect Effect);
 
-/// <summary>A sentence that was learnt.</summary>
-/// <param name="Section">A heading of the playbook.</param>
-/// <param name="Text">The sentence, within <see cref="PlaybookRules.IsText"/>.</param>
-/// <param name="Effect">Its effect by the outcome; null when it is only proposed.</param>
+/// <summary>A one-sentence lesson from a reflection.</summary>
+/// <param name="Section">The playbook section for the insight.</param>
+/// <param name="Text">The sentence, which must satisfy <see cref="PlaybookRules.IsText"/>.</param>
+/// <param name="Effect">The effect implied by the run's outcome, or null if the insight is only a proposal.</param>
 internal sealed record Insight(string Section, string Text, BulletEffect? Effect);
 
-/// <summary>What was learnt from one run.</summary>
+/// <summary>The result of reflecting on one run: tags for the bullets that it used, and new insights.</summary>
 internal sealed record Reflection(IReadOnlyList<BulletTag> Tags, IReadOnlyList<Insight> Insights)
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>A reflection with no tags and no insights.</summary>
     public static Reflection None { get; } = new([], []);
 
-    /// <summary>Whether both are equal, in the same order.</summary>
+    /// <summary>Returns true if both reflections have the same tags and insights in the same order.</summary>
     public bool IsSame(Reflection other) => Tags.SequenceEqual(other.Tags) && Insights.SequenceEqual(other.Insights);
 }

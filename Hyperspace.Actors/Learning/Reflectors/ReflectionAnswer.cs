@@ -4,28 +4,28 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>Reads a model's answer, strictly and within bounds; pure.</summary>
+/// <summary>Parses a model's reflection response with strict validation and size limits.</summary>
 internal static class ReflectionAnswer
 {
-    /// <summary>Longest answer, in characters.</summary>
+    /// <summary>The maximum length of a response in characters.</summary>
     public const int MaxLength = 16 * 1024;
 
-    /// <summary>Most insights that are taken from one answer.</summary>
+    /// <summary>The maximum number of insights that are accepted from one response.</summary>
     public const int MaxInsights = 4;
 
     private const string Fence = "```";
     private static readonly JsonDocumentOptions Strict = new() { MaxDepth = 8 };
 
     /// <summary>
-    /// The reflection; null with a reason when the answer is not of the form that was asked for. A bullet that was shown and that the answer leaves
-    /// out is neutral; for one that was not shown the outcome counts. Insights that cannot be bullets, or are in sections reserved for runs, are left
-    /// out.
+    /// Parses a response. Returns null and sets a reason if the response does not have the requested format. A bullet that was in the prompt but is not tagged
+    /// is neutral, and a bullet that was not in the prompt is tagged by the run's outcome. Insights with invalid text, or in sections reserved for derived
+    /// bullets, are dropped.
     /// </summary>
     public static Reflection? Read(string answer, FinishedRun finished, out string reason)
     {
         if (answer.Length > MaxLength)
         {
-            reason = $"its answer has more than {MaxLength} characters";
+            reason = $"the response exceeds {MaxLength} characters";
             return null;
         }
 
@@ -36,14 +36,14 @@ internal static class ReflectionAnswer
         }
         catch (JsonException)
         {
-            reason = "its answer is no JSON";
+            reason = "the response is not valid JSON";
             return null;
         }
     }
 
     private static Reflection? Read(JsonElement root, FinishedRun finished, out string reason)
     {
-        reason = "its answer is not an object with the lists 'tags' and 'insights'";
+        reason = "the response is not a JSON object with the arrays 'tags' and 'insights'";
         if (
             root.ValueKind != JsonValueKind.Object
             || !root.TryGetProperty("tags", out var tags)
@@ -65,7 +65,7 @@ internal static class ReflectionAnswer
             var index = IndexOf(TextOf(tag, "bullet"), tagged.Length);
             if (index < 0 || EffectOf(TextOf(tag, "tag")) is not { } effect)
             {
-                reason = "its answer tags a bullet that was not used, or with another word than helpful, harmful or neutral";
+                reason = "the response tags an unknown bullet or uses a tag other than helpful, harmful or neutral";
                 return null;
             }
 
@@ -77,7 +77,7 @@ internal static class ReflectionAnswer
         {
             if (TextOf(insight, "section") is not { } section || TextOf(insight, "text") is not { } text)
             {
-                reason = "its answer has an insight without a section or a text";
+                reason = "the response contains an insight that lacks 'section' or 'text'";
                 return null;
             }
 
@@ -92,7 +92,7 @@ internal static class ReflectionAnswer
         return new Reflection(tagged, learnt);
     }
 
-    /// <summary>Many models put their JSON into a code block, asked or not.</summary>
+    /// <summary>Removes a surrounding Markdown code fence, which many models add to JSON without being asked.</summary>
     private static string Unfenced(string answer)
     {
         var text = answer.Trim();

@@ -7,13 +7,12 @@ using Hyperspace.Actors.Models;
 namespace Hyperspace.Actors.Learning.Reflectors;
 
 /// <summary>
-/// Reflects on this peer's finished runs of one task type, one after the other and off its own thread, and answers with what was learnt. A few runs
-/// wait; when more come than the reflector can take, the oldest is rated by its outcome alone, and so is a run on which the reflector failed, or
-/// which waits when the actor stops: every run earns its bullets their credit.
+/// Reflects on the finished local runs of one task type, one at a time on a background task, and replies with each reflection. A run is rated by its outcome
+/// alone if it is the oldest in an overflowing queue, if the reflector fails, or if the actor stops first. Every run therefore credits its bullets.
 /// </summary>
 internal sealed class ReflectorActor : HandlerActor
 {
-    /// <summary>Most runs that wait.</summary>
+    /// <summary>The maximum number of queued runs.</summary>
     public const int MaxWaiting = 16;
 
     private readonly IRunReflector _reflector;
@@ -55,7 +54,7 @@ internal sealed class ReflectorActor : HandlerActor
             _notReflected++;
             if (long.IsPow2(_notReflected))
             {
-                _log.Warning("The reflector of {0} is too slow: {1} runs so far were rated by their outcome alone.", finished.TaskType, _notReflected);
+                _log.Warning("Reflection queue overflow for task type {0}: the reflector is too slow, and {1} runs so far were rated by their outcome alone.", finished.TaskType, _notReflected);
             }
         }
 
@@ -79,7 +78,7 @@ internal sealed class ReflectorActor : HandlerActor
         }
         catch (Exception e)
         {
-            // A model can fail in more ways than are known here, and none of them may cost a run its credit.
+            // Catch everything: a model can fail in unforeseen ways, and no failure may prevent a run from crediting its bullets.
             return new Done(null, ModelHttp.ReasonOf(e));
         }
     }
@@ -88,7 +87,7 @@ internal sealed class ReflectorActor : HandlerActor
     {
         if (done.Failure is not null)
         {
-            _log.Warning("The model did not reflect on a run of {0}: {1}. The run was rated by its outcome alone.", _reflecting!.Run.TaskType, done.Failure);
+            _log.Warning("Model reflection failed for a run of task type {0}: {1}. The run was rated by its outcome alone.", _reflecting!.Run.TaskType, done.Failure);
         }
 
         Answer(_reflecting!, done.Reflection);

@@ -7,15 +7,15 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>A tool step of a run, as reflection sees it.</summary>
-/// <param name="Run">The run.</param>
-/// <param name="Id">The tool as the step names it: <c>{peerId}/{name}</c>, or its name alone.</param>
+/// <summary>A tool step of a run, reduced to the data that reflection needs.</summary>
+/// <param name="Run">The run that contains the step.</param>
+/// <param name="Id">The tool id as it appears in the step: <c>{peerId}/{name}</c>, or only the name.</param>
 /// <param name="Ok">Whether the step succeeded.</param>
-/// <param name="ErrorCode">The stable code that the error begins with, or empty.</param>
-/// <param name="Parameters">Short scalar parameters by key, values as JSON; null when the input is no JSON object.</param>
+/// <param name="ErrorCode">The stable error code at the start of the error message, or an empty string.</param>
+/// <param name="Parameters">The short scalar parameters by name, with values as JSON, or null if the input is not a JSON object.</param>
 internal sealed partial record RunToolCall(KeptTrajectory Run, ToolId Id, bool Ok, string ErrorCode, IReadOnlyDictionary<string, string>? Parameters)
 {
-    /// <summary>Most calls of one run that are evaluated: the last ones, which led to the outcome.</summary>
+    /// <summary>The maximum number of calls that are evaluated per run. The last calls are used, because they led to the outcome.</summary>
     public const int MaxCalls = 32;
 
     private const int MaxParameters = 32;
@@ -25,10 +25,10 @@ internal sealed partial record RunToolCall(KeptTrajectory Run, ToolId Id, bool O
     /// <summary>The tool's name, without its provider.</summary>
     public string Tool { get; } = Id.Value[(Id.Value.LastIndexOf('/') + 1)..];
 
-    /// <summary>The provider's peer id, or empty.</summary>
+    /// <summary>The provider's peer id, or an empty string if the step has no provider.</summary>
     public string Provider { get; } = Id.Value[..Math.Max(0, Id.Value.LastIndexOf('/'))];
 
-    /// <summary>The tool calls of a run; steps whose names have no tool's form are left out, since bullets quote them.</summary>
+    /// <summary>Returns the tool calls of a run. Steps whose names are not valid tool ids are skipped, because bullets quote these names.</summary>
     public static IEnumerable<RunToolCall> Of(KeptTrajectory run) =>
         from step in run.Parse().Steps.Where(step => step.Kind.Equals("tool", StringComparison.OrdinalIgnoreCase)).TakeLast(MaxCalls)
         where ToolName().IsMatch(step.Name)
@@ -37,8 +37,8 @@ internal sealed partial record RunToolCall(KeptTrajectory Run, ToolId Id, bool O
     private static string CodeOf(TrajectoryStep step) => LeadingCode().Match(step.Error).Groups[1].Value;
 
     /// <summary>
-    /// Text that was made up for the run (sentences, long values, words of the task itself) teaches nothing about how
-    /// to call the tool, so only short scalars that don't come from the input are kept.
+    /// Extracts the short scalar parameters that do not come from the task's input. Run-specific values, such as sentences, long strings and words from the
+    /// task, reveal nothing about how to call the tool.
     /// </summary>
     private static Dictionary<string, string>? ParametersOf(string input, KeptTrajectory run)
     {
@@ -61,7 +61,7 @@ internal sealed partial record RunToolCall(KeptTrajectory Run, ToolId Id, bool O
         }
         catch (JsonException)
         {
-            return null; // Free text is a legitimate input; it has no parameters.
+            return null; // Free text is valid input but has no parameters.
         }
     }
 

@@ -4,10 +4,10 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
 
-/// <summary>Finds out which run a reflection speaks of.</summary>
+/// <summary>Identifies the run that a reflection refers to.</summary>
 internal static class TrajectoryReference
 {
-    /// <summary>The trajectory id that an execution is, or holds as <c>trajectoryId</c>; null for free text.</summary>
+    /// <summary>Returns the trajectory id if the execution is an id or a JSON object with a <c>trajectoryId</c> property. Returns null for free text.</summary>
     public static string? In(string? execution)
     {
         if (execution is null || TrajectoryRules.IsTrajectoryId(execution))
@@ -28,7 +28,7 @@ internal static class TrajectoryReference
         }
         catch (JsonException)
         {
-            return null; // An execution may be told in words.
+            return null; // An execution may be described in free text.
         }
     }
 }

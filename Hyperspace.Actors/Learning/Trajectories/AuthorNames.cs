@@ -3,13 +3,13 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Peer ids as text, each author's once: the runs of one author share it. Safe from any thread.</summary>
+/// <summary>A thread-safe cache of peer id strings, so that all runs by one author share a single string instance.</summary>
 internal static class AuthorNames
 {
     private const int MaxKnown = 16_384;
     private static readonly ConcurrentDictionary<PeerId, string> Known = new();
 
-    /// <summary>The author's peer id.</summary>
+    /// <summary>Returns the author's peer id as a shared string.</summary>
     public static string Of(PeerId author)
     {
         if (Known.TryGetValue(author, out var name))

@@ -5,25 +5,29 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>The record of a large run that is signed and gossiped in its place: heads of its texts, and the hash of the whole; pure.</summary>
+/// <summary>
+/// Creates the compact record that is signed and gossiped in place of a large run. The record contains truncated text fields and the hash of the full run.
+/// </summary>
 internal static class CompactRecord
 {
-    /// <summary>Largest run that is gossiped whole, in bytes; its envelope has at most 16 KiB.</summary>
+    /// <summary>The maximum size in bytes of a run that is gossiped in full. The resulting envelope is at most 16 KiB.</summary>
     public const int MaxBytes = 15 * 1024;
 
-    /// <summary>Longest input, in UTF-8 bytes. The same for every run, since the input identifies the goal.</summary>
+    /// <summary>
+    /// The maximum length of the input in a compact record, in UTF-8 bytes. The limit is the same for every run, because the input identifies the goal.
+    /// </summary>
     public const int MaxInputBytes = 4 * 1024;
 
-    /// <summary>Longest of the other texts, in UTF-8 bytes; they are shorter when there are many.</summary>
+    /// <summary>The maximum length of every other text field in a compact record, in UTF-8 bytes. The limit is lowered when a run has many fields.</summary>
     public const int MaxHeadBytes = 512;
 
     private const string Ellipsis = "…";
     private const int EllipsisBytes = 3;
 
-    // What is added once the run is made: the body's name (32 + 2 + 4) and the tries (2 × 4).
+    // Space for the fields that are set after truncation: the body hash and size (32 + 2 + 4) and the attempt counters (2 × 4).
     private const int AddedLater = 46;
 
-    /// <summary>A run of at most <see cref="MaxBytes"/> as it is; of another its record, and the whole as its body.</summary>
+    /// <summary>Returns a run of at most <see cref="MaxBytes"/> unchanged. For a larger run, returns its compact record and the full run as the body.</summary>
     public static (Trajectory Record, RunBody? Body) Of(Trajectory run)
     {
         if (!run.BodyHash.IsEmpty || run.CalculateSize() <= MaxBytes)
@@ -39,10 +43,13 @@ internal static class CompactRecord
         return (record, new RunBody(Convert.ToHexStringLower(hash), whole));
     }
 
-    /// <summary>SHA-256 of the whole run, lower-case hex, when <paramref name="run"/> is shortened; else null.</summary>
+    /// <summary>Returns the SHA-256 hash of the full run as lowercase hex, or null if <paramref name="run"/> is not a compact record.</summary>
     public static string? BodyHashOf(Trajectory run) => run.BodyHash.IsEmpty ? null : Convert.ToHexStringLower(run.BodyHash.Span);
 
-    /// <summary>The beginning of a text, at most so many UTF-8 bytes with the ellipsis behind it, cut between characters; as it is when it fits.</summary>
+    /// <summary>
+    /// Truncates a string at a character boundary to at most <paramref name="maxBytes"/> UTF-8 bytes, including a trailing ellipsis. A string that fits is
+    /// returned unchanged.
+    /// </summary>
     public static string Head(string text, int maxBytes)
     {
         if (text.Length <= maxBytes && Encoding.UTF8.GetByteCount(text) <= maxBytes)
@@ -83,7 +90,7 @@ internal static class CompactRecord
             }
         }
 
-        // Names alone are too many: how it began and how it ended stay.
+        // The step names alone exceed the limit. Remove steps from the middle to keep the start and the end of the run.
         while (record.CalculateSize() > MaxBytes - AddedLater)
         {
             record.Steps.RemoveAt(record.Steps.Count / 2);

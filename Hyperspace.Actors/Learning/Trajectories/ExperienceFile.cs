@@ -4,19 +4,19 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>The SQLite file of a peer's experience, and its tables.</summary>
+/// <summary>The SQLite file that stores a peer's runs, and its schema.</summary>
 internal static class ExperienceFile
 {
-    /// <summary>Its name in the data directory.</summary>
+    /// <summary>The file name in the data directory.</summary>
     public const string FileName = "learning.db";
 
-    /// <summary>The order of <see cref="KeptTrajectory.BestFirst"/>.</summary>
+    /// <summary>The SQL ORDER BY expression that matches <see cref="KeptTrajectory.BestFirst"/>.</summary>
     public const string BestFirst = "reward DESC, wall_ms DESC, counter DESC, id";
 
-    /// <summary>The latest form of the file; this build reads the earlier ones, too.</summary>
+    /// <summary>The current schema version. This build also reads earlier versions.</summary>
     public const int Version = 1;
 
-    // The columns that are searched are separate from the envelopes, and clustered by task type.
+    // The searchable columns are stored separately from the envelopes and are clustered by task type.
     private const string Schema = """
         CREATE TABLE task_types (number INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
         CREATE TABLE authors (number INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
@@ -30,7 +30,7 @@ internal static class ExperienceFile
         CREATE TABLE bodies (number INTEGER PRIMARY KEY, hash BLOB NOT NULL UNIQUE, own INTEGER NOT NULL, bytes BLOB NOT NULL);
         """;
 
-    // Came later; a program that does not know it leaves it alone.
+    // Tables that were added later. Older versions ignore them.
     private const string Additions = """
         CREATE TABLE IF NOT EXISTS unfinished (
           number INTEGER PRIMARY KEY, task_type INTEGER NOT NULL, id BLOB NOT NULL, context TEXT, session TEXT,
@@ -40,10 +40,10 @@ internal static class ExperienceFile
           PRIMARY KEY (task_type, goal)) WITHOUT ROWID;
         """;
 
-    // The column came later than its table.
+    // The session column was added after its table, so existing files may lack it.
     private const string HasSession = "SELECT count(*) FROM pragma_table_info('unfinished') WHERE name = 'session'";
 
-    /// <summary>What of it is in the database, where a peer has one: all.</summary>
+    /// <summary>The tables that are mirrored to the peer's database, if the peer has one. All tables are mirrored.</summary>
     public static SharedStore Shared { get; } =
         new(
             FileName,
@@ -55,8 +55,8 @@ internal static class ExperienceFile
             ["task_types", "authors", "runs", "envelopes", "bodies", "unfinished", "attempts"]
         );
 
-    /// <summary>Makes the file unless it is there; only its owner can read it.</summary>
-    /// <exception cref="InvalidDataException">The file is of a later version.</exception>
+    /// <summary>Creates the file if it does not exist. Only the file's owner can read it.</summary>
+    /// <exception cref="InvalidDataException">The file has a newer schema version.</exception>
     public static void Prepare(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
@@ -69,7 +69,7 @@ internal static class ExperienceFile
                 connection.Execute($"PRAGMA journal_mode=WAL; BEGIN IMMEDIATE; {Schema} PRAGMA user_version = {Version}; COMMIT");
                 break;
             case > Version:
-                throw new InvalidDataException($"{FileName} was written by a later version of this program; use that one, or another data directory.");
+                throw new InvalidDataException($"{FileName} was written by a newer version of Hyperspace. Use that version or a different data directory.");
         }
 
         using var add = connection.Command(Additions);
@@ -82,24 +82,24 @@ internal static class ExperienceFile
         }
     }
 
-    /// <summary>The connection of the one writer.</summary>
+    /// <summary>Opens the connection for the single writer.</summary>
     public static SqliteConnection OpenToWrite(string path) =>
         Open(
             new SqliteConnectionStringBuilder { DataSource = path, Pooling = false },
             "PRAGMA synchronous=NORMAL; PRAGMA busy_timeout=30000; PRAGMA cache_size=-32768; PRAGMA temp_store=MEMORY"
         );
 
-    /// <summary>A connection for a reader.</summary>
+    /// <summary>Opens a read-only connection.</summary>
     public static SqliteConnection OpenToRead(string path) => Open(ReadOnly(path), "PRAGMA busy_timeout=30000; PRAGMA temp_store=MEMORY");
 
-    /// <summary>Closes what readers left in the pool, so that the file can be removed.</summary>
+    /// <summary>Closes the pooled reader connections, so that the file can be deleted.</summary>
     public static void Release(string path)
     {
         using var pooled = new SqliteConnection(ReadOnly(path).ToString());
         SqliteConnection.ClearPool(pooled);
     }
 
-    /// <summary>The numbers of those authors of a task type's runs that <paramref name="isProven"/> holds for, as a JSON array for <c>json_each</c>.</summary>
+    /// <summary>Returns the row numbers of the task type's authors that satisfy <paramref name="isProven"/>, as a JSON array for <c>json_each</c>.</summary>
     public static string Proven(SqliteConnection connection, SqliteTransaction? transaction, long taskType, Func<string, bool>? isProven)
     {
         var numbers = new List<long>();

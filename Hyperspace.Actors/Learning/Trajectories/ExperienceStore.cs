@@ -11,7 +11,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary><see cref="IExperienceStore"/> on an SQLite file: one writer that commits what waits together, and a few readers beside it.</summary>
+/// <summary>
+/// An <see cref="IExperienceStore"/> backed by an SQLite file. A single writer commits queued writes in batches, and a limited number of readers run
+/// concurrently.
+/// </summary>
 internal sealed class ExperienceStore : IExperienceStore
 {
     private const int MaxWaiting = 8_192;
@@ -29,18 +32,20 @@ internal sealed class ExperienceStore : IExperienceStore
     private readonly Task _writing;
     private readonly RowWriter? _shared;
 
-    // Null after a failure that it could not take back; the next batch opens another one.
+    // Null after a failed rollback. The next batch opens a new writer.
     private volatile ExperienceWriter? _writer;
 
     private long _waitingBytes;
 
-    /// <summary>Opens or makes the file in the data directory.</summary>
-    /// <param name="dataDirectory">Where it lies.</param>
-    /// <param name="self">The peer id of whose runs are one's own.</param>
-    /// <param name="limits">The bounds.</param>
-    /// <param name="log">Notified when the disk refuses.</param>
-    /// <param name="isProven">Whether an author is trusted at the moment; null: all authors are the same.</param>
-    /// <param name="share">Of <see cref="ExperienceFile.Shared"/>; null: the file is all there is.</param>
+    /// <summary>Opens or creates the file in the data directory.</summary>
+    /// <param name="dataDirectory">The directory that contains the file.</param>
+    /// <param name="self">This peer's id.</param>
+    /// <param name="limits">The storage limits.</param>
+    /// <param name="log">The logger for write failures.</param>
+    /// <param name="isProven">A predicate that returns whether an author is currently trusted, or null to treat all authors equally.</param>
+    /// <param name="share">
+    /// A factory for the writer that mirrors <see cref="ExperienceFile.Shared"/> to the database, or null if the peer has only the local file.
+    /// </param>
     public ExperienceStore(
         string dataDirectory,
         string self,
@@ -83,13 +88,13 @@ internal sealed class ExperienceStore : IExperienceStore
 
         try
         {
-            // Also one that is known: its first write may have failed.
+            // Save even if the run already exists, because the first attempt to save it may have failed.
             await _shared.SaveAsync().ConfigureAwait(false);
             return outcome;
         }
         catch (DatabaseException e)
         {
-            _log.LogError("A run that was recorded may be lost when this process dies: {Reason}", e.Message);
+            _log.LogError("Failed to save a recorded run to the database. The run may be lost if this process crashes: {Reason}", e.Message);
             return KeepOutcome.Failed;
         }
     }
@@ -168,7 +173,7 @@ internal sealed class ExperienceStore : IExperienceStore
                 return [];
             }
 
-            // The turns of TrajectoryState, over the columns alone.
+            // Reproduces the fair-share ranking of TrajectoryState in SQL, without reading the envelopes.
             using var command = file.Command(
                 $"""
                 WITH mine AS (
@@ -227,7 +232,7 @@ internal sealed class ExperienceStore : IExperienceStore
             var ids = Ids(named);
             var held = ids.With(Ids(own));
 
-            // Read last, so that a run that is evicted meanwhile is in one of both.
+            // Read the evicted ids last, so that a run that is evicted concurrently appears in at least one of the two sets.
             return new RunIds(ids, NumberOf(file, taskType) is { } type ? held.With(_writer?.Evicted(type) ?? IdSet.Empty) : held);
         });
 
@@ -275,7 +280,9 @@ internal sealed class ExperienceStore : IExperienceStore
         }
     }
 
-    /// <summary>Writes what a process of an older version acknowledged, and had not in its copy of the file. What follows from it is done again.</summary>
+    /// <summary>
+    /// Writes the runs that an older version acknowledged but had not yet included in its copy of the file. Their post-processing is repeated.
+    /// </summary>
     private void Replay(IReadOnlyList<byte[]> late)
     {
         _writer!.Begin();
@@ -319,11 +326,11 @@ internal sealed class ExperienceStore : IExperienceStore
         return found;
     }
 
-    /// <summary>The envelope of a row of id and bytes.</summary>
+    /// <summary>Reads the envelope from a row with the columns id and bytes.</summary>
     private static SignedEnvelope Envelope(SqliteDataReader row) =>
         SignedEnvelope.OpenStored((byte[])row.GetValue(1), Convert.ToHexStringLower((byte[])row.GetValue(0)))
         ?? throw new InvalidDataException(
-            $"{ExperienceFile.FileName} is damaged: an envelope is not the one that it is kept as; restore the data directory from a copy."
+            $"{ExperienceFile.FileName} is corrupt: a stored envelope does not match its id. Restore the data directory from a backup."
         );
 
     private Task<KeepOutcome> EnqueueAsync(int bytes, Func<ExperienceWriter, bool> write)
@@ -383,9 +390,9 @@ internal sealed class ExperienceStore : IExperienceStore
             }
             catch (Exception e)
             {
-                // Whatever failed: who waits is answered before anything else can fail, and the next batch is written.
+                // On any failure, complete the waiting callers before anything else can fail, then continue with the next batch.
                 batch.ForEach(one => one.Write.Done.TrySetResult(KeepOutcome.Failed));
-                _log.LogError(e, "{File} refused {Count} runs; check the disk of the data directory.", ExperienceFile.FileName, batch.Count);
+                _log.LogError(e, "Write to {File} failed for {Count} runs. Check the disk that holds the data directory.", ExperienceFile.FileName, batch.Count);
                 RollBack();
             }
         }
@@ -399,8 +406,8 @@ internal sealed class ExperienceStore : IExperienceStore
         }
         catch (Exception e)
         {
-            // Its connection is in no known state, and closing it could fail in the same way.
-            _log.LogError(e, "The transaction of {File} could not be rolled back; the file is opened again.", ExperienceFile.FileName);
+            // The connection is in an unknown state, and closing it could fail in the same way.
+            _log.LogError(e, "Transaction rollback failed for {File}. The file will be reopened.", ExperienceFile.FileName);
             _writer = null;
         }
     }

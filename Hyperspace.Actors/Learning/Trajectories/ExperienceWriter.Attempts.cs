@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>How often this peer has tried each goal, including runs that are not kept.</summary>
+/// <summary>Tracks how often this peer has attempted each goal, including attempts whose runs are no longer stored.</summary>
 internal sealed partial class ExperienceWriter
 {
-    /// <summary>Keeps which try at its goal a run was. What came to nothing in between may leave a later one with the same number.</summary>
+    /// <summary>Saves the attempt counters of a run's goal. A later run can have the same attempt number if an attempt in between was rolled back.</summary>
     private void KeepAttempts(long taskType, KeptTrajectory run)
     {
         using var keep = Command(
@@ -21,7 +21,7 @@ internal sealed partial class ExperienceWriter
         keep.ExecuteNonQuery();
     }
 
-    /// <summary>The goals that were tried last stay.</summary>
+    /// <summary>Evicts the counters of all but the most recently attempted goals.</summary>
     private void EvictAttempts(long taskType)
     {
         using var cut = Command(

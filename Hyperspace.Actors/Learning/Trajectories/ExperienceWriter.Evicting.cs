@@ -3,25 +3,25 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Cutting what is over a bound.</summary>
+/// <summary>Evicts data that exceeds the storage limits.</summary>
 internal sealed partial class ExperienceWriter
 {
-    // As many as one comparison fetches; 32 bytes each.
+    // Equal to the number of envelopes that one sync can fetch. Each id takes 32 bytes.
     private const int EvictedPerTaskType = SetReconciliation.MaxEnvelopes;
     private const int MaxEvicted = 8 * EvictedPerTaskType;
 
     private volatile ImmutableDictionary<long, RejectedIds> _evicted = ImmutableDictionary<long, RejectedIds>.Empty;
 
-    // The bound of each task type while all together are over theirs.
+    // The effective limit per task type, which is lowered when all task types together exceed the global limit.
     private int _level;
 
-    /// <summary>The ids of the latest runs of a task type that were evicted since the start. Safe from any thread.</summary>
+    /// <summary>Returns the ids of a task type's most recently evicted runs since startup. This method is thread-safe.</summary>
     public IdSet Evicted(long taskType) => _evicted.GetValueOrDefault(taskType)?.All ?? IdSet.Empty;
 
     /// <summary>
-    /// Keeps the runs of a task type within its bounds: everyone's best run comes before anyone's second, so a flood of one author only displaces
-    /// that author's own. Half of the room is for trusted authors, however many others there are. The same set of runs, cut at any times, leaves the
-    /// same runs while trust does not change.
+    /// Evicts runs to keep a task type within its limits. Every author's best run ranks before any author's second-best, so an author that floods the store
+    /// displaces only its own runs. Half of the capacity is reserved for trusted authors. As long as trust does not change, the result does not depend on when
+    /// eviction runs.
     /// </summary>
     private void Evict(long taskType, bool own)
     {
@@ -83,7 +83,8 @@ internal sealed partial class ExperienceWriter
         _shares[(taskType, own)] = new Share(share.Records - gone.Count, share.Bytes - gone.Sum(run => run.Size), 0);
     }
 
-    // Updated before the commit, so that a reader that misses the runs finds them here. Not kept over a restart, since the bounds may change.
+    // Updated before the commit, so that a reader that no longer finds the runs finds their ids here. The ids are not persisted, because the limits may change
+    // on restart.
     private void Remember(long taskType, IdSet gone)
     {
         var all = _evicted.SetItem(taskType, (_evicted.GetValueOrDefault(taskType) ?? RejectedIds.None(EvictedPerTaskType)).Add(gone));
@@ -95,7 +96,7 @@ internal sealed partial class ExperienceWriter
         _evicted = all;
     }
 
-    /// <summary>When the others' runs are over their bound together, the task types with most of them are cut to one level.</summary>
+    /// <summary>Enforces the global limit on other peers' runs by reducing the largest task types to a common size.</summary>
     private void KeepLevel()
     {
         var shares = _shares.Where(share => !share.Key.Own).ToList();
@@ -124,7 +125,10 @@ internal sealed partial class ExperienceWriter
         }
     }
 
-    /// <summary>Identities cost nothing: those without runs are forgotten once as many may have come as a task type has runs.</summary>
+    /// <summary>
+    /// Deletes authors that have no runs. Identities are free to create, so this is done whenever the number of new authors may have reached the run limit of a
+    /// task type.
+    /// </summary>
     private void ForgetAuthors()
     {
         using var forget = Command("DELETE FROM authors WHERE number NOT IN (SELECT author FROM runs)");
@@ -133,7 +137,7 @@ internal sealed partial class ExperienceWriter
         _newAuthors = 0;
     }
 
-    /// <summary>Removes the oldest of the others' bodies; their runs stay.</summary>
+    /// <summary>Evicts the oldest bodies of other peers' runs. The compact records are kept.</summary>
     private void EvictBodies()
     {
         if (!_addedBodies)

@@ -6,8 +6,8 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// What the one writer of the experience does inside a transaction; for one thread at a time. The bounds hold with a little slack, so that the rows
-/// of a task type are ranked once for many new ones.
+/// Performs the transactional writes of the experience store. This type is not thread-safe. Limits can be exceeded slightly, so that a task type's rows are
+/// ranked once for many inserts.
 /// </summary>
 internal sealed partial class ExperienceWriter : IDisposable
 {
@@ -66,7 +66,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         _transaction = _insert.Transaction = _insertEnvelope.Transaction = _file.BeginTransaction();
     }
 
-    /// <summary>Cuts what is over a bound, and commits.</summary>
+    /// <summary>Evicts data that exceeds the limits, then commits the transaction.</summary>
     public void Commit()
     {
         foreach (var ((taskType, own), share) in _shares.ToList())
@@ -89,7 +89,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         End();
     }
 
-    /// <summary>Forgets what was done since <see cref="Begin"/>. What there is, is counted by the next one.</summary>
+    /// <summary>Discards all changes since <see cref="Begin"/>. The next transaction reloads the usage counts.</summary>
     public void RollBack()
     {
         _isCounted = false;
@@ -100,7 +100,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         transaction?.Dispose();
     }
 
-    /// <summary>Adds a run; false when it is there already.</summary>
+    /// <summary>Adds a run. Returns false if the run already exists.</summary>
     public bool Add(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunBody? body)
     {
         var type = NumberOf("task_types", _taskTypes, taskType);
@@ -135,7 +135,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         return true;
     }
 
-    /// <summary>Adds a run from which something is to follow; false when it is there already.</summary>
+    /// <summary>Adds a local run and marks it as unfinished until its post-processing completes. Returns false if the run already exists.</summary>
     public bool Record(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunOrigin origin, RunBody? body)
     {
         if (!Add(taskType, envelope, run, body))
@@ -159,7 +159,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         return true;
     }
 
-    /// <summary>Everything has followed from a run; false when that was known.</summary>
+    /// <summary>Marks a run's post-processing as complete. Returns false if the run was not marked as unfinished.</summary>
     public bool Finish(string taskType, string id)
     {
         using var finish = Command(
@@ -170,7 +170,7 @@ internal sealed partial class ExperienceWriter : IDisposable
         return finish.ExecuteNonQuery() > 0;
     }
 
-    /// <summary>Adds a body that a kept run names; false when none does.</summary>
+    /// <summary>Adds the body of a stored run. Returns false if no stored run refers to the body.</summary>
     public bool AddBody(RunBody body)
     {
         var hash = Convert.FromHexString(body.Hash);

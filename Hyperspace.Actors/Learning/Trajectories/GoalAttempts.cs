@@ -2,21 +2,21 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>What a peer's own tries at a goal came to.</summary>
-/// <param name="Tries">Runs of the goal; repairs are none.</param>
-/// <param name="Successes">How many of them went well.</param>
+/// <summary>The counts of this peer's attempts at a goal.</summary>
+/// <param name="Tries">The number of runs for the goal, excluding repairs.</param>
+/// <param name="Successes">The number of those runs that succeeded.</param>
 internal readonly record struct Attempts(uint Tries, uint Successes);
 
 /// <summary>
-/// A peer's own tries at the goals of one task type, whether their runs are kept, were evicted, or wait to be written: the goals that were tried
-/// last. Immutable.
+/// The immutable attempt counts for the goals of one task type that this peer attempted most recently. The counts include runs that are stored, evicted, or
+/// waiting to be written.
 /// </summary>
 internal sealed class GoalAttempts
 {
-    /// <summary>Most goals of a task type.</summary>
+    /// <summary>The maximum number of goals tracked per task type.</summary>
     public const int MaxGoals = 2_048;
 
-    // A goal's name, its numbers and its node in the map, as measured.
+    // The measured size of a goal's key, its counters and its dictionary node.
     private const int BytesPerGoal = 192;
 
     private readonly ImmutableDictionary<string, (Attempts Attempts, long Turn)> _goals;
@@ -28,16 +28,16 @@ internal sealed class GoalAttempts
         _turns = turns;
     }
 
-    /// <summary>Nothing tried yet.</summary>
+    /// <summary>An instance with no attempts.</summary>
     public static GoalAttempts None { get; } = new(ImmutableDictionary.Create<string, (Attempts, long)>(StringComparer.Ordinal), 0);
 
-    /// <summary>Bytes of memory that they take, roughly.</summary>
+    /// <summary>The approximate memory usage in bytes.</summary>
     public long Footprint => (long)_goals.Count * BytesPerGoal;
 
-    /// <summary>The tries at a goal; null when none are known.</summary>
+    /// <summary>Returns the attempt counts for a goal, or null if the goal is not tracked.</summary>
     public Attempts? Find(string goal) => _goals.TryGetValue(goal, out var found) ? found.Attempts : null;
 
-    /// <summary>With what a goal's tries have come to. A sixteenth over the bound the goals that were tried first are forgotten.</summary>
+    /// <summary>Sets the attempt counts for a goal. When the limit is exceeded by one sixteenth, the least recently attempted goals are evicted.</summary>
     public GoalAttempts With(string goal, Attempts attempts)
     {
         var goals = _goals.SetItem(goal, (attempts, _turns));
@@ -49,7 +49,7 @@ internal sealed class GoalAttempts
         );
     }
 
-    /// <summary>With one try less: its run came to nothing.</summary>
+    /// <summary>Removes one attempt from a goal's counts, because the run was not recorded.</summary>
     public GoalAttempts Without(string goal, bool success) =>
         Find(goal) is { Tries: > 0 } attempts
             ? With(goal, new Attempts(attempts.Tries - 1, Math.Min(attempts.Tries - 1, attempts.Successes - (success && attempts.Successes > 0 ? 1U : 0))))

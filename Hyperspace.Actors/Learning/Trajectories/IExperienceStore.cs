@@ -5,45 +5,47 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>What became of a run that was to be kept.</summary>
+/// <summary>The result of a write to the experience store.</summary>
 internal enum KeepOutcome
 {
-    /// <summary>It is on disk.</summary>
+    /// <summary>The write was committed to disk.</summary>
     Kept,
 
-    /// <summary>It was there already.</summary>
+    /// <summary>The data was already stored.</summary>
     Known,
 
-    /// <summary>Too many wait to be written; nothing was done.</summary>
+    /// <summary>The write queue is full, and nothing was written.</summary>
     Busy,
 
-    /// <summary>The write failed; the log has the reason.</summary>
+    /// <summary>The write failed. The reason is logged.</summary>
     Failed,
 }
 
-/// <summary>The large part of a run, kept under its hash.</summary>
-/// <param name="Hash">SHA-256 of <paramref name="Bytes"/>, lower-case hex.</param>
-/// <param name="Bytes">A <c>Trajectory</c> as its author made it.</param>
+/// <summary>The full content of a large run, stored under its hash.</summary>
+/// <param name="Hash">The SHA-256 hash of <paramref name="Bytes"/>, as lowercase hex.</param>
+/// <param name="Bytes">The serialized <c>Trajectory</c>, as its author created it.</param>
 internal sealed record RunBody(string Hash, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>
-/// Identifies the contexts that one of this peer's runs used. It is not published: callers choose the names, and other peers do not need them.
+/// Identifies the contexts that a local run used. This data is not published, because callers choose the ids and other peers do not need them.
 /// </summary>
-/// <param name="ContextId">The context that it was recorded with; null: none.</param>
-/// <param name="SessionId">The session that it ran in; null: none.</param>
+/// <param name="ContextId">The id of the context that the run was recorded with, or null if there is none.</param>
+/// <param name="SessionId">The id of the run's session, or null if there is none.</param>
 internal sealed record RunOrigin(string? ContextId, SessionId? SessionId);
 
-/// <summary>
-/// A run that this peer recorded, and from which not everything has followed yet: credit for what it was handed, and what the matrix learns
-/// of it.
-/// </summary>
-/// <param name="Envelope">The run.</param>
-/// <param name="Origin">What it was recorded with.</param>
+/// <summary>A local run whose post-processing is incomplete. Post-processing credits the run's contexts and reports its tool outcomes to the matrix.</summary>
+/// <param name="Envelope">The signed run.</param>
+/// <param name="Origin">The context and session that the run was recorded with.</param>
 internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
 
-/// <summary>The ids of a task type's runs. Peers that keep different runs of the same ones would exchange them for ever without what is apart here.</summary>
-/// <param name="Named">Ids that neighbours are given: kept runs, of one's own the best, as many as others keep of one author.</param>
-/// <param name="Held">Ids that are not requested from neighbours: kept runs, and recently evicted ones.</param>
+/// <summary>
+/// The ids of a task type's runs, for set reconciliation. Two sets are needed because peers that retain different subsets of the same runs would otherwise
+/// exchange them forever.
+/// </summary>
+/// <param name="Named">
+/// The ids that are advertised to neighbors: all stored runs of other authors, and this peer's best runs up to the per-author limit.
+/// </param>
+/// <param name="Held">The ids that are not requested from neighbors: stored runs and recently evicted runs.</param>
 internal sealed record RunIds(IdSet Named, IdSet Held);
 
 /// <summary>
@@ -52,46 +54,46 @@ internal sealed record RunIds(IdSet Named, IdSet Held);
 /// </summary>
 internal interface IExperienceStore : IAsyncDisposable
 {
-    /// <summary>Keeps a run, with its body when that is known; completes once it is committed.</summary>
-    /// <param name="taskType">Its task type.</param>
-    /// <param name="envelope">What is kept.</param>
-    /// <param name="run">The envelope's run.</param>
-    /// <param name="body">The whole of a shortened run.</param>
+    /// <summary>Stores a run, and its body if available. The task completes when the write is committed.</summary>
+    /// <param name="taskType">The run's task type.</param>
+    /// <param name="envelope">The signed envelope to store.</param>
+    /// <param name="run">The run that was read from the envelope.</param>
+    /// <param name="body">The full run if the envelope contains a compact record, or null if it is not available.</param>
     Task<KeepOutcome> KeepAsync(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunBody? body = null);
 
-    /// <summary>
-    /// Keeps a run that this peer recorded just now. It is unfinished from then on, whatever happens to this process, until
-    /// <see cref="FinishAsync"/>.
-    /// </summary>
+    /// <summary>Stores a newly recorded local run and marks it as unfinished. The mark survives crashes until <see cref="FinishAsync"/> is called.</summary>
     Task<KeepOutcome> RecordAsync(string taskType, SignedEnvelope envelope, KeptTrajectory run, RunOrigin origin, RunBody? body);
 
-    /// <summary>Everything has followed from a run that was recorded; <see cref="KeepOutcome.Known"/> when that was known.</summary>
+    /// <summary>Marks a recorded run's post-processing as complete. Returns <see cref="KeepOutcome.Known"/> if the run was already finished.</summary>
     Task<KeepOutcome> FinishAsync(string taskType, string id);
 
-    /// <summary>The unfinished runs of a task type, oldest first. They are not evicted.</summary>
+    /// <summary>Returns the unfinished runs of a task type, oldest first. Unfinished runs are never evicted.</summary>
     Task<IReadOnlyList<UnfinishedRun>> UnfinishedAsync(string taskType);
 
-    /// <summary>The task types that have unfinished runs.</summary>
+    /// <summary>Returns the task types that have unfinished runs.</summary>
     Task<IReadOnlyList<string>> UnfinishedTaskTypesAsync();
 
-    /// <summary>How often this peer has tried the goals of a task type, those that it tried last.</summary>
+    /// <summary>Returns this peer's attempt counts for the most recently attempted goals of a task type.</summary>
     Task<GoalAttempts> AttemptsAsync(string taskType);
 
-    /// <summary>The envelopes of at least those runs of a task type that a <see cref="TrajectoryState"/> of all of them would keep, in any order.</summary>
+    /// <summary>
+    /// Loads the envelopes for a task type's working set, in any order. The result includes at least the runs that a <see cref="TrajectoryState"/> would retain
+    /// from all stored runs.
+    /// </summary>
     Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
 
-    /// <summary>The ids of a task type's runs, for comparisons with neighbours.</summary>
+    /// <summary>Returns the ids of a task type's runs, for syncing with neighbors.</summary>
     Task<RunIds> IdsAsync(string taskType);
 
     /// <summary>
-    /// The kept runs of the first of these ids that are there, as many as have at most <paramref name="maxBytes"/> together, and how many
-    /// ids that was.
+    /// Looks up runs by id, in order, until their total size would exceed <paramref name="maxBytes"/>. Returns the runs that were found and the number of ids
+    /// that were looked up.
     /// </summary>
     Task<(IReadOnlyList<SignedEnvelope> Found, int LookedFor)> FindAsync(string taskType, IReadOnlyList<byte[]> ids, int maxBytes);
 
-    /// <summary>Keeps the body of a run that is kept; false when no run names it.</summary>
+    /// <summary>Stores the body of a stored run. Returns false if no stored run refers to the body.</summary>
     Task<bool> KeepBodyAsync(RunBody body);
 
-    /// <summary>A kept body; null when it is not there.</summary>
+    /// <summary>Returns the body with the given hash, or null if it is not stored.</summary>
     Task<ReadOnlyMemory<byte>?> BodyAsync(string hash);
 }

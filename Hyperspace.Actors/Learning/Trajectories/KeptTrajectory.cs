@@ -5,32 +5,32 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Where a run is kept; pools never push each other out.</summary>
+/// <summary>The pool that a run is stored in. Each pool has its own limit, so runs in one pool never evict runs in another.</summary>
 internal enum RunPool
 {
-    /// <summary>Above <see cref="KeptTrajectory.FailureReward"/>.</summary>
+    /// <summary>Runs with a reward above <see cref="KeptTrajectory.FailureReward"/>.</summary>
     Runs,
 
-    /// <summary>Up to it.</summary>
+    /// <summary>Runs with a reward of at most <see cref="KeptTrajectory.FailureReward"/>.</summary>
     Failures,
 
-    /// <summary>What went wrong in another run, done over.</summary>
+    /// <summary>Runs that repair a failed run.</summary>
     Repairs,
 }
 
 /// <summary>
-/// A run that keeps the rules, as a working set holds it: its ranking and search data, and the payload, which is parsed on demand. The envelope that
-/// proves it is in <see cref="IExperienceStore"/>.
+/// A validated run in the working set. It holds the data for ranking and search, and the payload, which is parsed on demand. The signed envelope is in
+/// <see cref="IExperienceStore"/>.
 /// </summary>
 internal sealed class KeptTrajectory
 {
-    /// <summary>From this reward on a run counts as a success.</summary>
+    /// <summary>The minimum reward at which a run counts as a success.</summary>
     public const double SuccessReward = 0.7;
 
-    /// <summary>Up to this reward a run counts as a failure.</summary>
+    /// <summary>The maximum reward at which a run counts as a failure.</summary>
     public const double FailureReward = 0.3;
 
-    // This object, its strings, and its places in the maps and lists of a working set, as measured.
+    // The measured size of this object, its strings, and its entries in the working set's collections.
     private const int Overhead = 640;
 
     private readonly ReadOnlyMemory<byte> _payload;
@@ -55,70 +55,70 @@ internal sealed class KeptTrajectory
         BodyHash = CompactRecord.BodyHashOf(run);
     }
 
-    /// <summary>Hash of the envelope.</summary>
+    /// <summary>The run's id, which is the hash of its envelope.</summary>
     public string Id { get; }
 
     /// <summary>The author's peer id.</summary>
     public string Author { get; }
 
-    /// <summary>When it was signed, by the author's clock.</summary>
+    /// <summary>The time when the run was signed, according to the author's clock.</summary>
     public HybridTime Time { get; }
 
-    /// <summary>Bytes of the envelope.</summary>
+    /// <summary>The size of the envelope in bytes.</summary>
     public int Size { get; }
 
-    /// <summary>Hashes of the words of the input, ascending.</summary>
+    /// <summary>The hashes of the words in the input, in ascending order.</summary>
     public IReadOnlyList<uint> Terms => _terms;
 
-    /// <summary>Runs of the same goal were asked the same thing.</summary>
+    /// <summary>A key that is equal for runs that were given the same task.</summary>
     public string Goal { get; }
 
-    /// <summary>Runs of the same shape did the same: the same steps with the same parameters.</summary>
+    /// <summary>A key that is equal for runs that took the same steps with the same parameters.</summary>
     public string Shape { get; }
 
-    /// <summary>0 to 1.</summary>
+    /// <summary>The reward, from 0 to 1.</summary>
     public double Reward { get; }
 
-    /// <summary>Which try of its author at the goal it was; 0: unknown.</summary>
+    /// <summary>The number of attempts that the author had made at the goal, including this run, or 0 if unknown.</summary>
     public uint Tries { get; }
 
-    /// <summary>How many of the tries went well.</summary>
+    /// <summary>The number of the author's attempts at the goal that succeeded.</summary>
     public uint Successes { get; }
 
-    /// <summary>SHA-256 of the whole run, lower-case hex, when the record is shortened; else null.</summary>
+    /// <summary>The SHA-256 hash of the full run as lowercase hex, or null if this is not a compact record.</summary>
     public string? BodyHash { get; }
 
-    /// <summary>Whether it has an input.</summary>
+    /// <summary>Whether the run has an input.</summary>
     public bool HasInput { get; }
 
-    /// <summary>True when it went well, by itself.</summary>
+    /// <summary>Whether the run succeeded and is not a repair.</summary>
     public bool IsSuccess => !IsRepair && Reward >= SuccessReward;
 
-    /// <summary>True when it went badly.</summary>
+    /// <summary>Whether the run failed and is not a repair.</summary>
     public bool IsFailure => !IsRepair && Reward <= FailureReward;
 
-    /// <summary>Where it is kept.</summary>
+    /// <summary>The pool that the run belongs to.</summary>
     public RunPool Pool =>
         IsRepair ? RunPool.Repairs
         : IsFailure ? RunPool.Failures
         : RunPool.Runs;
 
-    /// <summary>True when it does over what went wrong in another run: no independent outcome of its goal (SiriuS, arXiv:2502.04780).</summary>
+    /// <summary>Whether the run repairs a failed run. A repair does not count as an independent outcome of its goal (SiriuS, arXiv:2502.04780).</summary>
     public bool IsRepair => Repairs is not null;
 
-    /// <summary>The run that it repairs; null when it is no repair.</summary>
+    /// <summary>The id of the run that this run repairs, or null if this run is not a repair.</summary>
     public string? Repairs { get; }
 
-    /// <summary>True for a repair that was verified to go well. Any other repair counts for nothing, whatever reward it claims.</summary>
+    /// <summary>Whether the run is a repair that was verified to succeed. Any other repair is ignored, regardless of the reward that it claims.</summary>
     public bool IsVerifiedRepair => IsRepair && Reward >= SuccessReward;
 
-    /// <summary>Bytes of memory that keeping it takes, roughly.</summary>
+    /// <summary>The approximate memory usage in bytes.</summary>
     public int Footprint => _payload.Length + (_terms.Length * sizeof(uint)) + Overhead;
 
-    /// <summary>True when it may be shown as an example.</summary>
+    /// <summary>Whether the run can be shown as an example.</summary>
     public bool IsExemplar => IsSuccess || IsVerifiedRepair;
 
-    /// <summary>Higher reward first, then the newer one, then by id: a total order.</summary>
+    /// <summary>A total order: by descending reward, then newest first, then by id.</summary>
     public static IComparer<KeptTrajectory> BestFirst { get; } =
         Comparer<KeptTrajectory>.Create(
             (a, b) =>
@@ -129,10 +129,13 @@ internal sealed class KeptTrajectory
             }
         );
 
-    /// <summary>The run as it was signed, parsed at each call.</summary>
+    /// <summary>Parses and returns the signed run. The result is not cached.</summary>
     public Trajectory Parse() => Trajectory.Parser.ParseFrom(_payload.Span);
 
-    /// <summary>As <see cref="Read"/>, of a run that another peer gives: no honest one is larger than <see cref="TrajectoryRules.MaxSharedBytes"/>.</summary>
+    /// <summary>
+    /// Reads a run received from another peer. Works like <see cref="Read"/>, but also rejects envelopes larger than
+    /// <see cref="TrajectoryRules.MaxSharedBytes"/>, which an honest peer never sends.
+    /// </summary>
     public static KeptTrajectory? ReadShared(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
         if (envelope.Bytes.Length <= TrajectoryRules.MaxSharedBytes)
@@ -142,12 +145,13 @@ internal sealed class KeptTrajectory
 
         refusal = new Refusal(
             ErrorCodes.TooLarge,
-            $"The run has {envelope.Bytes.Length} bytes; over {TrajectoryRules.MaxSharedBytes} it is shortened before it is signed."
+            $"The run is {envelope.Bytes.Length} bytes; the maximum for a shared run is {TrajectoryRules.MaxSharedBytes}. "
+                + $"Larger runs must be truncated before they are signed."
         );
         return null;
     }
 
-    /// <summary>Reads an opened envelope; null with a refusal when its payload is no run of that task type within the rules.</summary>
+    /// <summary>Reads a run from a verified envelope. Returns null and sets a refusal if the payload is not a valid run of the task type.</summary>
     public static KeptTrajectory? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
     {
         refusal = TrajectoryRules.CheckSize(envelope.Bytes.Length);
@@ -163,13 +167,13 @@ internal sealed class KeptTrajectory
         }
         catch (InvalidProtocolBufferException e)
         {
-            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is no trajectory: " + e.Message);
+            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is not a valid trajectory: " + e.Message);
             return null;
         }
 
         refusal =
-            envelope.Type != EnvelopeTypes.Trajectory ? new Refusal(ErrorCodes.BadEnvelope, $"An envelope of type {envelope.Type} holds no trajectory.")
-            : run.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The trajectory is of another task type than its topic.")
+            envelope.Type != EnvelopeTypes.Trajectory ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a trajectory.")
+            : run.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The trajectory's task type does not match the topic.")
             : TrajectoryRules.Check(run);
         return refusal is null ? new KeptTrajectory(envelope, run) : null;
     }

@@ -4,13 +4,13 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Runs that this peer recorded, as older versions left them in its database beside their copy of the file.</summary>
+/// <summary>Reads the local runs that older versions stored in the peer's database, separately from their copy of the SQLite file.</summary>
 internal static class LateRuns
 {
-    /// <summary>What <see cref="IExperienceStore.RecordAsync"/> was called with.</summary>
+    /// <summary>The arguments of the original call to <see cref="IExperienceStore.RecordAsync"/>.</summary>
     public sealed record Recorded(string TaskType, SignedEnvelope Envelope, KeptTrajectory Run, RunOrigin Origin, RunBody? Body);
 
-    /// <summary>Null when it is no run by the rules of this build.</summary>
+    /// <summary>Parses a legacy record. Returns null if the run is invalid under the rules of this build.</summary>
     public static Recorded? Read(byte[] bytes)
     {
         var late = LateRun.Parser.ParseFrom(bytes);

@@ -8,21 +8,21 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>A run that this peer records, signed and ready to be kept. Making one is pure: it needs no disk and no network.</summary>
-/// <param name="Envelope">What is kept and published.</param>
-/// <param name="Run">Its run.</param>
-/// <param name="Signed">The same, as it is signed.</param>
-/// <param name="Body">The whole of it when it is shortened.</param>
+/// <summary>A run recorded by this peer, signed and ready to be stored. Creating an instance does no I/O.</summary>
+/// <param name="Envelope">The signed envelope to store and publish.</param>
+/// <param name="Run">The run that was read from the envelope.</param>
+/// <param name="Signed">The protobuf message that was signed.</param>
+/// <param name="Body">The full run if the signed message is a compact record, or null otherwise.</param>
 internal sealed record OwnRun(SignedEnvelope Envelope, KeptTrajectory Run, Trajectory Signed, RunBody? Body)
 {
-    /// <summary>Signs what a caller records; null with a refusal when it breaks a rule.</summary>
-    /// <param name="command">The request.</param>
-    /// <param name="kept">The kept runs of the task type.</param>
-    /// <param name="attempts">This peer's tries at the goals of the task type.</param>
-    /// <param name="keys">This peer's.</param>
-    /// <param name="time">The envelope's time.</param>
-    /// <param name="now">The time of recording.</param>
-    /// <param name="refusal">Why not.</param>
+    /// <summary>Validates and signs the run in a record request. Returns null and sets a refusal if the run is invalid.</summary>
+    /// <param name="command">The record request.</param>
+    /// <param name="kept">The stored runs of the task type.</param>
+    /// <param name="attempts">This peer's attempt counts for the goals of the task type.</param>
+    /// <param name="keys">This peer's signing keys.</param>
+    /// <param name="time">The envelope's timestamp.</param>
+    /// <param name="now">The time at which the run is recorded.</param>
+    /// <param name="refusal">The reason that the run was rejected, or null on success.</param>
     public static OwnRun? Make(
         TrajectoryCommands.Record command,
         IReadOnlyCollection<KeptTrajectory> kept,
@@ -50,7 +50,7 @@ internal sealed record OwnRun(SignedEnvelope Envelope, KeptTrajectory Run, Traje
 
         if (run.Repairs is { } repaired && !kept.Any(failed => failed.Id == repaired && failed.IsFailure && failed.Goal == run.Goal))
         {
-            refusal = new Refusal(ErrorCodes.InvalidParams, "'repairs' names no failed run of the same input that this peer keeps; record the run without it.");
+            refusal = new Refusal(ErrorCodes.InvalidParams, "'repairs' does not refer to a stored failed run with the same input. Record the run without 'repairs'.");
             return null;
         }
 
@@ -58,8 +58,8 @@ internal sealed record OwnRun(SignedEnvelope Envelope, KeptTrajectory Run, Traje
     }
 
     /// <summary>
-    /// Which try at its goal a run is, and how many went well; 0 for a repair, which is none. Without counted tries, the author's kept runs are
-    /// counted.
+    /// Returns the attempt and success counts for a run's goal, including the run itself. Both are 0 for a repair, which is not an attempt. If the goal has no
+    /// tracked counts, they are taken from the author's stored runs.
     /// </summary>
     private static (uint Tries, uint Successes) TriesOf(Trajectory run, GoalAttempts attempts, IEnumerable<KeptTrajectory> kept, string author)
     {
@@ -78,7 +78,9 @@ internal sealed record OwnRun(SignedEnvelope Envelope, KeptTrajectory Run, Traje
         return (tries, Math.Min(tries, before.Successes + (run.Reward >= KeptTrajectory.SuccessReward ? 1U : 0)));
     }
 
-    /// <summary>What a run shows of its tools: a step that failed, or any step of a failed run, speaks against its tool.</summary>
+    /// <summary>
+    /// Returns the outcome that a run implies for each tool that it called. A failed step, or any step of a failed run, counts against its tool.
+    /// </summary>
     public static IReadOnlyList<CapabilityOutcome> OutcomesOf(KeptTrajectory run, Trajectory signed) =>
         !run.HasInput
             ? []

@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>The wholes of shortened runs (rpc <c>trajectories.body</c>): gives them to peers, and fetches them by their hash. Safe from any thread.</summary>
+/// <summary>Serves the full bodies of compact runs to other peers and fetches them by hash (RPC <c>trajectories.body</c>). This type is thread-safe.</summary>
 internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperienceStore store, TimeProvider time)
 {
     private const int MaxServed = 16;
@@ -18,20 +18,22 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
     private const int MaxAvoided = 1_024;
     private const int HashBytes = 32;
 
-    /// <summary>How long one peer may take.</summary>
+    /// <summary>The timeout for a request to one peer.</summary>
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a peer that gave something else is not asked again.</summary>
+    /// <summary>The time for which a peer is skipped after it returns an invalid body.</summary>
     public static readonly TimeSpan Avoidance = TimeSpan.FromMinutes(10);
 
     private readonly ConcurrentDictionary<PeerId, DateTimeOffset> _avoided = new();
     private int _serving;
     private int _fetching;
 
-    /// <summary>The whole of a shortened run: from the disk, else from its author, else from neighbours; a refusal when none has it.</summary>
-    /// <param name="author">Who signed the record.</param>
-    /// <param name="record">The shortened run.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>
+    /// Gets the full run for a compact record. Tries the local store, then the author, then neighbors. Returns a refusal if no source has the run.
+    /// </summary>
+    /// <param name="author">The peer that signed the record.</param>
+    /// <param name="record">The compact record.</param>
+    /// <param name="cancellationToken">A token that cancels the fetch.</param>
     public async Task<(Trajectory? Whole, Refusal? Refusal)> WholeAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)
     {
         if (await store.BodyAsync(CompactRecord.BodyHashOf(record)!).ConfigureAwait(false) is { } kept)
@@ -42,7 +44,7 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
         try
         {
             return Interlocked.Increment(ref _fetching) > MaxFetched
-                ? (null, new Refusal(ErrorCodes.RateLimited, "Too many runs are being fetched from peers; try again in a moment."))
+                ? (null, new Refusal(ErrorCodes.RateLimited, "Too many runs are being fetched from peers. Try again shortly."))
                 : await FetchAsync(author, record, cancellationToken).ConfigureAwait(false);
         }
         finally
@@ -51,7 +53,7 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
         }
     }
 
-    /// <summary>The handler of <c>trajectories.body</c>.</summary>
+    /// <summary>Handles a <c>trajectories.body</c> request.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> Serve(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var hash = HashOf(call.Payload);
@@ -60,7 +62,7 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
         {
             if (Interlocked.Increment(ref _serving) > MaxServed)
             {
-                throw new RpcException(RpcStatus.ResourceExhausted, "Too many peers ask for runs right now; try again later.");
+                throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent requests for run bodies. Try again later.");
             }
 
             if (await store.BodyAsync(hash).WaitAsync(cancellationToken).ConfigureAwait(false) is { } body)
@@ -76,7 +78,7 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
         yield return reply.ToByteArray();
     }
 
-    /// <summary>The body as a run; a refusal when its author signed something else about it.</summary>
+    /// <summary>Parses a body as a run. Returns a refusal if the body is invalid or does not match the signed record.</summary>
     internal static (Trajectory? Whole, Refusal? Refusal) Read(Trajectory signed, ReadOnlyMemory<byte> body)
     {
         Trajectory whole;
@@ -86,7 +88,7 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
         }
         catch (InvalidProtocolBufferException e)
         {
-            return (null, new Refusal(ErrorCodes.BadEnvelope, "The author named a whole that is no trajectory: " + e.Message));
+            return (null, new Refusal(ErrorCodes.BadEnvelope, "The body that the signed record refers to is not a valid trajectory: " + e.Message));
         }
 
         var agrees =
@@ -99,7 +101,7 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
             && whole.BodyHash.IsEmpty;
         return TrajectoryRules.Check(whole) is { } refusal ? (null, refusal)
             : agrees ? (whole, null)
-            : (null, new Refusal(ErrorCodes.BadEnvelope, "The author's whole run and its signed record contradict each other; use the record alone."));
+            : (null, new Refusal(ErrorCodes.BadEnvelope, "The full run does not match its author's signed record. Use the truncated record instead."));
     }
 
     private async Task<(Trajectory? Whole, Refusal? Refusal)> FetchAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)
@@ -123,7 +125,7 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
                 continue;
             }
 
-            // What contradicts its record is the author's doing, not that of the peer that gave it.
+            // The hash matches, so any mismatch with the record is the fault of the author and not of the peer that sent the body.
             var read = Read(record, bytes);
             if (read.Whole is not null)
             {
@@ -137,7 +139,8 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
             null,
             new Refusal(
                 ErrorCodes.PeerUnreachable,
-                "Neither the run's author nor a neighbour gave the whole run; ask without 'full', or try again when more peers are connected."
+                "The full run is not available from its author or from neighboring peers. "
+                    + "Request it without 'full', or try again when more peers are connected."
             )
         );
     }
@@ -158,7 +161,7 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
         }
         catch (RpcException)
         {
-            // The peer is unreachable or busy; the next one is asked, and the caller gets a refusal when none has it.
+            // The peer is unreachable or busy, so try the next peer. The caller gets a refusal if no peer has the body.
             return null;
         }
         catch (InvalidProtocolBufferException)
@@ -187,11 +190,11 @@ internal sealed class RunBodies(PeerId self, IRpc rpc, ISwitch network, IExperie
             var hash = TrajectoryBodyRequest.Parser.ParseFrom(payload.Span).Hash;
             return hash.Length == HashBytes
                 ? Convert.ToHexStringLower(hash.Span)
-                : throw new RpcException(RpcStatus.InvalidArgument, $"The hash has {HashBytes} bytes.");
+                : throw new RpcException(RpcStatus.InvalidArgument, $"Invalid hash: expected {HashBytes} bytes.");
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, "The payload is no TrajectoryBodyRequest.", e);
+            throw new RpcException(RpcStatus.InvalidArgument, "The payload is not a valid TrajectoryBodyRequest.", e);
         }
     }
 }

@@ -2,12 +2,12 @@ using Hyperspace.Actors.Reputation;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>What runs claim: that doing the same for the same goal goes well, or badly; pure.</summary>
+/// <summary>Converts runs to claims that a given sequence of steps succeeds or fails for a given goal.</summary>
 internal static class RunClaims
 {
     /// <summary>
-    /// The claims about goals that <paramref name="self"/> has tried. A run that went neither well nor badly claims nothing, and so does a repair,
-    /// and a shortened run, whose steps are incomplete.
+    /// Returns the claims about goals that <paramref name="self"/> has attempted. Runs that neither succeeded nor failed, repairs, and compact records (whose
+    /// steps are incomplete) produce no claim.
     /// </summary>
     public static IEnumerable<Claim> Of(string self, IReadOnlyList<KeptTrajectory> runs)
     {

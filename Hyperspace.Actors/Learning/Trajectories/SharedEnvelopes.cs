@@ -4,54 +4,56 @@ using Hyperspace.Actors.Identity;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// What neighbours are given of a task type besides its runs: deltas of playbooks, credits of exemplars. While the task type is active it has all of
-/// them; while it is passivated only their ids, and the few that arrived meanwhile. Immutable.
+/// The immutable set of a task type's shared envelopes other than runs: playbook deltas and exemplar credits. While the task type is active, the set holds the
+/// full envelopes. While it is passivated, the set holds only their ids, plus the few envelopes that have arrived since passivation.
 /// </summary>
 internal sealed class SharedEnvelopes
 {
-    /// <summary>Most envelopes that are deferred until the task type is active.</summary>
+    /// <summary>The maximum number of envelopes that are buffered until the task type is active.</summary>
     public const int MaxDeferred = 64;
 
     private static readonly ImmutableDictionary<string, SignedEnvelope?> None = ImmutableDictionary.Create<string, SignedEnvelope?>(StringComparer.Ordinal);
 
-    // By id; null: the task type has it, and is passivated.
+    // Keyed by id. A null value means that the envelope is stored but not in memory, because the task type is passivated.
     private readonly ImmutableDictionary<string, SignedEnvelope?> _envelopes;
 
     private SharedEnvelopes(bool isKnown, ImmutableDictionary<string, SignedEnvelope?> envelopes, ImmutableList<SignedEnvelope> waiting) =>
         (IsKnown, _envelopes, Deferred) = (isKnown, envelopes, waiting);
 
-    /// <summary>Nothing is known yet: the task type has not been active since the start.</summary>
+    /// <summary>The initial state, before the task type has been activated for the first time since startup.</summary>
     public static SharedEnvelopes Unknown { get; } = new(false, None, []);
 
-    /// <summary>Whether <see cref="Ids"/> are all of them.</summary>
+    /// <summary>Whether <see cref="Ids"/> is complete.</summary>
     public bool IsKnown { get; }
 
-    /// <summary>Envelopes that arrived while it was passivated, in order of arrival.</summary>
+    /// <summary>The envelopes that arrived while the task type was passivated, in order of arrival.</summary>
     public ImmutableList<SignedEnvelope> Deferred { get; }
 
-    /// <summary>Ids of everything, in no order.</summary>
+    /// <summary>The ids of all envelopes, including deferred envelopes, in no particular order.</summary>
     public IEnumerable<string> Ids => _envelopes.Keys.Concat(Deferred.Select(envelope => envelope.Id));
 
-    /// <summary>The envelope of that id; null when it is not here.</summary>
+    /// <summary>Returns the envelope with the given id, or null if it is not in memory.</summary>
     public SignedEnvelope? Find(string id) => _envelopes.GetValueOrDefault(id) ?? Deferred.Find(envelope => envelope.Id == id);
 
-    /// <summary>Whether the task type has to be activated for the envelope of that id.</summary>
+    /// <summary>Returns true if the task type must be activated to load the envelope with the given id.</summary>
     public bool IsPassivated(string id) => _envelopes.TryGetValue(id, out var envelope) && envelope is null;
 
-    /// <summary>The task type is active and has these.</summary>
+    /// <summary>Returns the state for an active task type that holds the given envelopes.</summary>
     public SharedEnvelopes WithActive(IEnumerable<SignedEnvelope> envelopes) =>
         new(true, None.SetItems(envelopes.Select(envelope => KeyValuePair.Create(envelope.Id, (SignedEnvelope?)envelope))), Deferred);
 
-    /// <summary>The task type was passivated.</summary>
+    /// <summary>Returns the state for a passivated task type, which retains only the envelope ids.</summary>
     public SharedEnvelopes Passivated() =>
         new(IsKnown, None.SetItems(_envelopes.Keys.Select(id => KeyValuePair.Create(id, default(SignedEnvelope)))), Deferred);
 
-    /// <summary>Adds an envelope that arrived while it is passivated; this very state when it is known, or too many are deferred.</summary>
+    /// <summary>
+    /// Buffers an envelope that arrived while the task type is passivated. Returns the same instance if the envelope is already known or the buffer is full.
+    /// </summary>
     public SharedEnvelopes Defer(SignedEnvelope envelope) =>
         Deferred.Count >= MaxDeferred || _envelopes.ContainsKey(envelope.Id) || Deferred.Exists(known => known.Id == envelope.Id)
             ? this
             : new(IsKnown, _envelopes, Deferred.Add(envelope));
 
-    /// <summary>Without deferred envelopes.</summary>
+    /// <summary>Returns the state with the deferred envelopes removed.</summary>
     public SharedEnvelopes WithoutDeferred() => new(IsKnown, _envelopes, []);
 }

@@ -5,10 +5,10 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Words of a text, as retrieval and goal grouping see them; pure.</summary>
+/// <summary>Splits text into terms for retrieval and for grouping runs by goal.</summary>
 internal static class Terms
 {
-    /// <summary>Most distinct terms that are taken from a text.</summary>
+    /// <summary>The maximum number of distinct terms that are extracted from a string.</summary>
     public const int MaxTerms = 64;
 
     private const int MaxTermLength = 32;
@@ -51,7 +51,7 @@ internal static class Terms
         StringComparer.Ordinal
     );
 
-    /// <summary>Distinct lower-case words without stopwords, in ordinal order; the first <see cref="MaxTerms"/> of the text.</summary>
+    /// <summary>Returns the first <see cref="MaxTerms"/> distinct words of a string, excluding stop words, in lowercase and sorted in ordinal order.</summary>
     public static IReadOnlyList<string> Of(string? text)
     {
         var found = new SortedSet<string>(StringComparer.Ordinal);
@@ -75,7 +75,7 @@ internal static class Terms
         return [.. found.Take(MaxTerms)];
     }
 
-    /// <summary>The terms as numbers, ascending: what a working set keeps of them.</summary>
+    /// <summary>Returns the hashes of the terms in ascending order. The working set stores these hashes instead of the terms.</summary>
     public static uint[] HashesOf(IReadOnlyList<string> terms)
     {
         uint[] hashes = [.. terms.Select(Fnv1a.Of)];
@@ -83,7 +83,7 @@ internal static class Terms
         return hashes;
     }
 
-    /// <summary>The goal that runs share when they were asked the same thing in other order, case or punctuation.</summary>
+    /// <summary>Computes the goal key, which is the same for inputs that differ only in word order, case or punctuation.</summary>
     public static string GoalOf(IReadOnlyList<string> terms) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', terms))), 0, 8);
 

@@ -5,10 +5,13 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Reports to the reputation how far others' kept runs agree with this peer's own, and predicted them (docs/decisions, ADR-0023).</summary>
+/// <summary>
+/// Reports to the reputation actor how well other authors' stored runs agree with this peer's runs, and how well they predicted them (docs/decisions,
+/// ADR-0023).
+/// </summary>
 internal sealed partial class TrajectoryActor
 {
-    // Runs arrive in hundreds, and each comparison reads all of them.
+    // Comparisons are batched, because runs arrive by the hundreds and each comparison reads all runs.
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromSeconds(2);
 
     private void ComparingAuthors() =>
@@ -23,7 +26,10 @@ internal sealed partial class TrajectoryActor
             }
         });
 
-    /// <summary>Compares a new own run with earlier runs of others, which cannot have copied it. Only for the first run of its kind.</summary>
+    /// <summary>
+    /// Compares a new local run with other authors' earlier runs, which cannot have been copied from it. Applies only to the first local run with a given goal
+    /// and shape.
+    /// </summary>
     private void ReportPredictions(KeptTrajectory own)
     {
         var self = _services.Identity.PeerId.ToString();

@@ -6,9 +6,8 @@ using Hyperspace.Contracts.Matrix;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// What follows from this peer's own runs: what they were handed is credited, and the matrix learns of their tools. A run is unfinished on the disk
-/// until both have answered, and what has not followed when the process dies follows when it starts again; repeated messages about a run have no
-/// further effect.
+/// Post-processes local runs: credits their contexts and reports their tool outcomes to the matrix. A run stays marked as unfinished on disk until both steps
+/// are acknowledged, so post-processing resumes after a crash. Both steps are idempotent.
 /// </summary>
 internal sealed partial class TrajectoryActor
 {
@@ -29,12 +28,12 @@ internal sealed partial class TrajectoryActor
         Receive<RunObserved>(observed => OnConcluded(observed.RunId, Concluded.Observed));
     }
 
-    /// <summary>Resumes what the last process left unfinished.</summary>
+    /// <summary>Resumes the post-processing that the previous process left unfinished.</summary>
     private void Resume(IReadOnlyList<UnfinishedRun> unfinished)
     {
         if (unfinished.Count > 0)
         {
-            // The process may have ended before the task type was followed.
+            // The previous process may have stopped before it followed the task type.
             Context.Parent.Tell(new TrajectoryMessages.FollowRequested());
         }
 
@@ -46,7 +45,7 @@ internal sealed partial class TrajectoryActor
             }
             else
             {
-                _log.Warning("The stored run {0} is invalid and is skipped: {1}", envelope.Id, refusal!.Message);
+                _log.Warning("Skipped invalid unfinished run {0}: {1}", envelope.Id, refusal!.Message);
             }
         }
     }
@@ -75,7 +74,7 @@ internal sealed partial class TrajectoryActor
 
         if ((_unfinished[id] = before | what) == Concluded.Everything)
         {
-            // When this is not written, it follows once more after a start, to no effect.
+            // If this write is lost, post-processing is repeated after a restart, which is harmless.
             _unfinished.Remove(id);
             _services.Store.FinishAsync(_taskType, id);
         }

@@ -4,19 +4,19 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Ranks the working set by trust in the authors. When that changes, displaced runs are loaded from the disk again.</summary>
+/// <summary>Ranks the working set by trust in the authors. When trust changes, previously evicted runs are reloaded from disk.</summary>
 internal sealed partial class TrajectoryActor
 {
-    // Trust changes with every outcome, but an author seldom becomes trusted or untrusted.
+    // Trust values change with every outcome, but an author rarely switches between trusted and untrusted.
     private static readonly TimeSpan TrustInterval = TimeSpan.FromSeconds(10);
 
-    // The number of identities is unbounded, and most of them are not kept.
+    // Limits the cache, because the number of identities is unbounded and most of them have no runs in the working set.
     private const int MaxKnownAuthors = 65_536;
 
     private Dictionary<string, bool> _trustedAuthors = [];
     private long _trustVersion;
 
-    /// <summary>Nothing kept yet, with the trust of this moment.</summary>
+    /// <summary>Creates an empty working set that uses the current trust values.</summary>
     private TrajectoryState NoRuns()
     {
         _trustVersion = _trust?.Version ?? 0;
@@ -51,11 +51,11 @@ internal sealed partial class TrajectoryActor
         });
         Receive<Reloaded>(again => Rank(Read(again.Envelopes)));
         Receive<ReloadFailed>(failed =>
-            _log.Warning(failed.Cause, "The runs of {0} could not be loaded after a change of trust; the next change loads them.", _taskType)
+            _log.Warning(failed.Cause, "Failed to reload the runs of task type {0} after a trust change. The next trust change will retry.", _taskType)
         );
     }
 
-    /// <summary>Ranks what is kept and these runs, with the trust of this moment.</summary>
+    /// <summary>Ranks the working set together with the given runs, using the current trust values.</summary>
     private void Rank(IReadOnlyList<KeptTrajectory> also)
     {
         var before = _state.BestFirst;

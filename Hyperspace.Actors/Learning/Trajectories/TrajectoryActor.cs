@@ -11,8 +11,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// The working set of one task type: the best of its runs (<see cref="TrajectoryState"/>), read from <see cref="IExperienceStore"/> when it starts.
-/// Records this peer's own runs, and answers queries. Its parent sends it other peers' runs.
+/// Holds the working set of one task type: its best runs (<see cref="TrajectoryState"/>), loaded from <see cref="IExperienceStore"/> at startup. This actor
+/// records local runs and answers queries. Runs from other peers arrive through its parent.
 /// </summary>
 internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWithStash
 {
@@ -21,7 +21,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
     private const int MaxArrived = 4_096;
 
-    // What is derived from the runs costs more than a run: others' runs are ranked in batches.
+    // Other peers' runs are ranked in batches, because recomputing the derived data costs more than storing a run.
     private static readonly TimeSpan RankInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly string _taskType;
@@ -66,14 +66,14 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             _state = _state.AddRange(Read(loaded.Envelopes));
             _attempts = loaded.Attempts;
 
-            // Also when there are none: the parent waits for it.
+            // Send this even if there are no runs, because the parent waits for it.
             Context.Parent.Tell(new TrajectoryMessages.ExperienceChanged(_state.BestFirst, _state.Footprint + _attempts.Footprint));
             Resume(loaded.Unfinished);
             CompareAuthorsSoon();
             Become(Running);
             Stash.UnstashAll();
         });
-        Receive<Status.Failure>(failure => throw new InvalidOperationException($"The runs of {_taskType} could not be read.", failure.Cause));
+        Receive<Status.Failure>(failure => throw new InvalidOperationException($"Failed to load the runs of task type {_taskType}.", failure.Cause));
         ReceiveAny(_ => Stash.Stash());
     }
 
@@ -89,7 +89,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             }
             else
             {
-                _log.Warning("The stored run {0} is invalid and is left out: {1}", envelope.Id, refusal!.Message);
+                _log.Warning("Skipped invalid stored run {0}: {1}", envelope.Id, refusal!.Message);
             }
         }
 
@@ -146,7 +146,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
         if (!run.Run.IsRepair)
         {
-            // Before it is written, as the next run of the goal may come before that.
+            // Count the attempt before the write, because the next run for the same goal may arrive before the write completes.
             _attempts = _attempts.With(run.Run.Goal, new Attempts(run.Run.Tries, run.Run.Successes));
         }
 
@@ -159,7 +159,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
         _pending++;
 
-        // What a session was handed is credited with the run.
+        // Check that the session exists, because its contexts are credited with this run.
         CheckSessionAsync(sessionId).PipeTo(Self, Sender, missing => new SessionChecked(recording, missing));
     }
 
@@ -183,7 +183,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     {
         if (!_registry.TryGet<ActorKeys.Sessions>(out var sessions))
         {
-            return new Refusal(ErrorCodes.SessionNotFound, "This peer keeps no sessions; record the run without a sessionId.");
+            return new Refusal(ErrorCodes.SessionNotFound, "Sessions are not available on this peer. Record the run without a sessionId.");
         }
 
         try
@@ -194,7 +194,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         {
             return new Refusal(
                 ErrorCodes.Timeout,
-                $"The session did not answer within {SessionTimeout.TotalSeconds} seconds, so the run was not recorded; try again."
+                $"The session did not respond within {SessionTimeout.TotalSeconds} seconds, so the run was not recorded. Try again."
             );
         }
     }
@@ -204,7 +204,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         Context.Parent.Tell(new TrajectoryMessages.FollowRequested());
         _pending++;
 
-        // It counts once it is on disk.
+        // The run counts as recorded only after it is written to disk.
         var own = recording.Own;
         _services
             .Store.RecordAsync(_taskType, own.Envelope, own.Run, recording.Origin, own.Body)
@@ -231,16 +231,16 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             UndoAttempt(recording.Own.Run);
         }
 
-        // Answered after ranking, so that the caller's next query finds the run; and behind the other runs of the same commit.
+        // Reply after ranking, so that the caller's next query finds the run. Ranking is queued behind the other runs of the same commit.
         _answers.Add(
             (
                 recording.Caller,
                 outcome switch
                 {
-                    KeepOutcome.Busy => new Refusal(ErrorCodes.RateLimited, "Too many runs wait to be written; try again in a moment."),
+                    KeepOutcome.Busy => new Refusal(ErrorCodes.RateLimited, "Too many runs are waiting to be written. Try again shortly."),
                     KeepOutcome.Failed => new Refusal(
                         ErrorCodes.JournalFailed,
-                        "The run could not be stored and was not published; check the disk, or the database, and try again."
+                        "Failed to store the run, so it was not published. Check the disk or the database, then try again."
                     ),
                     _ => new TrajectoryRecorded(recording.Own.Run.Id),
                 }
@@ -271,7 +271,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    /// <summary>Runs that are on disk; they are ranked together with the next ones.</summary>
+    /// <summary>Queues runs that were written to disk for the next batch of ranking.</summary>
     private void OnStored(IReadOnlyList<KeptTrajectory> runs)
     {
         _arrived.AddRange(runs);
@@ -285,7 +285,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    /// <summary>Ranks new runs, reports the kept ones, and sends the answers that wait for that.</summary>
+    /// <summary>Ranks the new runs, reports the updated working set to the parent, and sends the pending replies.</summary>
     private void RankArrived()
     {
         Timers.Cancel(nameof(RankDue));
@@ -304,13 +304,13 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
     private sealed record Loaded(IReadOnlyList<SignedEnvelope> Envelopes, IReadOnlyList<UnfinishedRun> Unfinished, GoalAttempts Attempts);
 
-    /// <summary>What became of an own run that was written.</summary>
+    /// <summary>The result of writing a local run to the store.</summary>
     private sealed record Written(Recording Recording, KeepOutcome Outcome);
 
-    /// <summary>An own run, who records it, and what it was handed.</summary>
+    /// <summary>A local run that is being recorded, with its caller and the context and session that it used.</summary>
     private sealed record Recording(OwnRun Own, IActorRef Caller, RunOrigin Origin);
 
-    /// <summary>The answer of the sessions: nothing is missing when the run's session is one of this peer's.</summary>
+    /// <summary>The result of looking up a run's session. The refusal is null if the session exists on this peer.</summary>
     private sealed record SessionChecked(Recording Recording, Refusal? Missing);
 
     private sealed class RankDue

@@ -3,14 +3,17 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>One run by its id, whole when that is asked for. Runs beside the actor: it reads the disk and asks peers.</summary>
+/// <summary>
+/// Looks up one run by id, and fetches the full run if requested. The lookup runs outside the actor's message loop, because it reads from disk and calls other
+/// peers.
+/// </summary>
 internal sealed partial class TrajectoryExchangeActor
 {
     private async Task<object> GetAsync(TrajectoryCommands.Get get, CancellationToken cancellationToken)
     {
         if (!TrajectoryRules.IsTrajectoryId(get.TrajectoryId))
         {
-            return new Refusal(ErrorCodes.InvalidParams, "A trajectoryId has 64 lower-case hex digits.");
+            return new Refusal(ErrorCodes.InvalidParams, "Invalid trajectoryId: expected 64 lowercase hex digits.");
         }
 
         var (found, _) = await _services
@@ -18,7 +21,7 @@ internal sealed partial class TrajectoryExchangeActor
             .ConfigureAwait(false);
         if (found.Count == 0 || KeptTrajectory.Read(found[0], _taskType, out _) is not { } record)
         {
-            return new Refusal(ErrorCodes.NotFound, "This peer keeps no such run of the task type; follow the task type to get the neighbours' runs.");
+            return new Refusal(ErrorCodes.NotFound, "No run with this id is stored for the task type. Follow the task type to receive runs from neighboring peers.");
         }
 
         var signed = record.Parse();

@@ -6,16 +6,18 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Comparisons with neighbours: the next reply is requested when this one is on disk, so that no neighbour can fill the memory.</summary>
+/// <summary>
+/// Syncs with neighbors. The next batch is requested only after the current batch is on disk, so a neighbor cannot exhaust this peer's memory.
+/// </summary>
 internal sealed partial class TrajectoryExchangeActor
 {
-    /// <summary>Most envelopes other than runs that one comparison fetches; the next one continues.</summary>
+    /// <summary>The maximum number of envelopes other than runs that one sync fetches. The next sync fetches the rest.</summary>
     public const int MaxOthers = 4_096;
 
-    // For the journal, and for a task type that is being activated.
+    // Allows time for the journal write and for activating the task type.
     private static readonly TimeSpan IngestTimeout = TimeSpan.FromSeconds(10);
 
-    // Runs beside the actor: verifying signatures takes long, and the actor answers meanwhile.
+    // Runs outside the actor's message loop, so that the actor stays responsive during slow signature verification.
     private async Task<string?> CompareAsync(PeerId peer, Task<RunIds> ids, IActorRef self, IActorRef parent, CancellationToken cancellationToken)
     {
         var left = MaxOthers;
@@ -36,7 +38,7 @@ internal sealed partial class TrajectoryExchangeActor
             .ConfigureAwait(false);
     }
 
-    /// <summary>The valid envelopes of the task type, runs and others.</summary>
+    /// <summary>Verifies the envelopes and splits the valid envelopes into runs and other records.</summary>
     private (List<(SignedEnvelope Envelope, KeptTrajectory Run)> Runs, List<SignedEnvelope> Others) Sort(
         IReadOnlyList<ReadOnlyMemory<byte>> envelopes,
         Func<string, bool> wasWanted,
@@ -95,7 +97,7 @@ internal sealed partial class TrajectoryExchangeActor
         return true;
     }
 
-    /// <summary>Null when the playbook or the contexts did not ingest them.</summary>
+    /// <summary>Sends envelopes to the playbook actor or the context actor through the parent. Returns null if they were not ingested.</summary>
     private static async Task<TrajectoryMessages.Ingested?> IngestAsync(
         IReadOnlyList<SignedEnvelope> envelopes,
         IActorRef parent,

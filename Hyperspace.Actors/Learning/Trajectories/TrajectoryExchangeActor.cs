@@ -12,16 +12,15 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Exchanges a task type's records with other peers: gossiped envelopes, and comparisons with neighbours (anti-entropy), one at a time: when the task
-/// type is followed, when a peer connects, and periodically. Runs go to the store; it holds none of them, so it runs while the working set is
-/// passivated.
+/// Exchanges a task type's records with other peers through gossip and anti-entropy syncs. Syncs run one at a time: when the task type is first followed, when
+/// a peer connects, and periodically. Runs are written directly to the store, so this actor can keep running while the working set is passivated.
 /// </summary>
 internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimers
 {
     private const int FirstNeighbours = 3;
     private const int MinRejected = 16_384;
 
-    // The ids of a task type are read for a comparison, which takes a few calls, and forgotten after it: a million of them are 32 MB.
+    // The ids are cached only for the few calls of one sync, because a million ids take 32 MB.
     private static readonly TimeSpan IdsLifetime = TimeSpan.FromSeconds(5);
 
     private readonly string _taskType;
@@ -33,22 +32,23 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
     private readonly CancellationTokenSource _stopped = new();
     private SharedEnvelopes _others = SharedEnvelopes.Unknown;
 
-    // Fetched by comparisons and not kept: invalid, or evicted at once by the playbook or the credits.
+    // The ids of envelopes that a sync fetched but that were not stored, because they were invalid or were immediately evicted from the playbook or the
+    // credits.
     private RejectedIds _rejected = RejectedIds.None(MinRejected);
 
-    // Read from the disk on demand, and again after a change.
+    // Loaded from disk on demand and invalidated on every change.
     private Task<RunIds>? _ids;
 
     /// <param name="taskType">The task type.</param>
-    /// <param name="services">What it needs.</param>
-    /// <param name="isValid">Whether an envelope other than a run belongs to the task type, within all limits.</param>
+    /// <param name="services">The actor's dependencies.</param>
+    /// <param name="isValid">A predicate that returns whether an envelope other than a run belongs to the task type and is within all limits.</param>
     public TrajectoryExchangeActor(string taskType, TrajectoryServices services, Predicate<SignedEnvelope> isValid)
     {
         _taskType = taskType;
         _services = services;
         _isValid = isValid;
         Receive<TrajectoryCommands.Get>(get =>
-            GetAsync(get, _stopped.Token).PipeTo(Sender, failure: e => new Refusal(ErrorCodes.JournalFailed, $"The run could not be read: {e.Message}"))
+            GetAsync(get, _stopped.Token).PipeTo(Sender, failure: e => new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run: {e.Message}"))
         );
         Receive<TrajectoryMessages.Ingest>(OnIngest);
         Receive<TrajectoryMessages.Defer>(OnDefer);
@@ -151,7 +151,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         if (_others.Deferred.Count >= SharedEnvelopes.MaxDeferred)
         {
             Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
-            replyTo.Tell(new Refusal(ErrorCodes.RateLimited, "Too many records wait for the task type to become active; send the others later."));
+            replyTo.Tell(new Refusal(ErrorCodes.RateLimited, "Too many records are waiting for the task type to become active. Send the remaining records later."));
         }
         else
         {
@@ -200,13 +200,13 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         _schedule.End();
         if (compared.Failure is not null)
         {
-            _log.Info("Reconciling {0} with {1} did not complete: {2}", _taskType, compared.Peer, compared.Failure);
+            _log.Info("Sync of task type {0} with peer {1} did not complete: {2}", _taskType, compared.Peer, compared.Failure);
         }
 
         CompareNext();
     }
 
-    /// <summary>Answers a neighbour, after activating the task type when that is necessary.</summary>
+    /// <summary>Replies to a neighbor's sync request, activating the task type first if necessary.</summary>
     private void Answer(SetSyncRequest request, IActorRef replyTo)
     {
         if (_others.IsKnown && !request.Want.Any(id => _others.IsPassivated(Convert.ToHexStringLower(id.Span))))
@@ -215,7 +215,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         }
         else
         {
-            // The service of this method bounds concurrent requests, and each has a short timeout.
+            // This list stays small, because the RPC service limits concurrent requests and each request has a short timeout.
             _deferredRequests.Add((replyTo, request));
             Context.Parent.Tell(new TrajectoryMessages.ActivationRequested());
         }
@@ -243,7 +243,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         var reply = new SetSyncReply();
         if (request.Prefixes.Count > 0)
         {
-            // Hashes megabytes: the actor answers meanwhile.
+            // This can hash megabytes of ids, so run it on the thread pool to keep the actor responsive.
             var named = (await ids.ConfigureAwait(false)).Named;
             await Task.Run(() => SetReconciliation.Describe(named, request, reply)).ConfigureAwait(false);
         }
@@ -276,7 +276,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor, IWithTimer
         return reply;
     }
 
-    /// <summary>Envelopes of a comparison that are not kept here; they are not requested again.</summary>
+    /// <summary>The ids of envelopes that a sync fetched but that were not stored. These envelopes are not requested again.</summary>
     private sealed record RejectedEnvelopes(IReadOnlyList<string> Ids);
 
     private sealed record Compared(PeerId Peer, string? Failure);

@@ -5,94 +5,103 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Messages between the actors of a task type; local only.</summary>
+/// <summary>In-process messages between the actors of a task type.</summary>
 internal static class TrajectoryMessages
 {
-    /// <summary>To the exchange: a verified run of another peer was gossiped.</summary>
+    /// <summary>Delivers a verified run, received by gossip from another peer, to the exchange actor.</summary>
     public sealed record Ingest(SignedEnvelope Envelope);
 
-    /// <summary>To the exchange: the task type is passivated; keep these until it is active, as far as there is room.</summary>
+    /// <summary>Instructs the exchange actor to buffer envelopes, up to its limit, until the passivated task type is active again.</summary>
     public sealed record Defer(ReceivedEnvelopes Received);
 
-    /// <summary>To the exchange: the task type is followed from now on; catch up.</summary>
+    /// <summary>Notifies the exchange actor that the task type is now followed, which starts the initial sync.</summary>
     public sealed record Followed;
 
-    /// <summary>To the exchange: a peer connected; reconcile with it.</summary>
+    /// <summary>Notifies the exchange actor that a peer has connected, which starts a sync with that peer.</summary>
     public sealed record NeighbourConnected(PeerId Peer);
 
-    /// <summary>To the exchange: the envelopes other than runs that neighbours are given; the task type is active.</summary>
+    /// <summary>Gives the exchange actor the current envelopes, other than runs, to share with neighbors. Sent only while the task type is active.</summary>
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
 
-    /// <summary>To the exchange: the task type is being activated; deliver the deferred envelopes. Answered with <see cref="DeferredDelivered"/>.</summary>
+    /// <summary>
+    /// Instructs the exchange actor to deliver the deferred envelopes, because the task type is being activated. The reply is <see cref="DeferredDelivered"/>.
+    /// </summary>
     public sealed record DeliverDeferred;
 
-    /// <summary>To the parent: all deferred envelopes were sent before.</summary>
+    /// <summary>Notifies the parent that all deferred envelopes have been sent.</summary>
     public sealed record DeferredDelivered;
 
-    /// <summary>To the exchange: a run of this peer's own is in the store; ids that were read before do not include it.</summary>
+    /// <summary>Notifies the exchange actor that a local run was stored, which invalidates its cached ids.</summary>
     public sealed record OwnRunStored;
 
-    /// <summary>To the exchange: the task type was passivated.</summary>
+    /// <summary>Notifies the exchange actor that the task type was passivated.</summary>
     public sealed record Passivated;
 
-    /// <summary>To the exchange: a neighbour compares what it has. Answered with a <see cref="SetSyncReply"/>.</summary>
+    /// <summary>Delivers a neighbor's set reconciliation request to the exchange actor. The reply is a <see cref="SetSyncReply"/>.</summary>
     public sealed record Compare(SetSyncRequest Request);
 
-    /// <summary>To the parent, and on to the runs: these runs of other peers are on disk now.</summary>
+    /// <summary>Notifies the parent, and through it the trajectory actor, that runs from other peers were written to disk.</summary>
     public sealed record RunsStored(IReadOnlyList<KeptTrajectory> Runs);
 
-    /// <summary>To the parent: activate the task type, for a neighbour's request or for deferred envelopes.</summary>
+    /// <summary>Asks the parent to activate the task type, in order to answer a neighbor's request or to ingest deferred envelopes.</summary>
     public sealed record ActivationRequested;
 
-    /// <summary>To the parent: these runs are kept now. The first one comes once they are read from the disk.</summary>
-    /// <param name="BestFirst">The runs.</param>
-    /// <param name="Footprint">Bytes of memory that they take, roughly.</param>
+    /// <summary>Notifies the parent of the current working set. First sent when the runs have been loaded from disk.</summary>
+    /// <param name="BestFirst">The runs in the working set, best first.</param>
+    /// <param name="Footprint">The approximate memory usage of the runs in bytes.</param>
     public sealed record ExperienceChanged(IReadOnlyList<KeptTrajectory> BestFirst, long Footprint);
 
     /// <summary>
-    /// To the parent: this peer's own run is on disk; with the identity of its contexts. Repeated after a crash until <see cref="OwnRunReflected"/>
-    /// is received, so its effect must not depend on how often it is sent.
+    /// Notifies the parent that a local run is on disk, and identifies the run's contexts. This message is redelivered after a crash until
+    /// <see cref="OwnRunReflected"/> is received, so handlers must be idempotent.
     /// </summary>
     public sealed record OwnRunKept(KeptTrajectory Run, RunOrigin Origin)
     {
-        /// <summary>Whether it may have been sent before.</summary>
+        /// <summary>Whether this message may be a redelivery.</summary>
         public bool IsRepeated { get; init; }
     }
 
-    /// <summary>To the runs and the contexts: the reflection on one of this peer's runs is journalled, so the run is not sent again.</summary>
+    /// <summary>Notifies the trajectory actor and the context actor that the reflection on a local run is persisted, so the run is not redelivered.</summary>
     public sealed record OwnRunReflected(string TrajectoryId);
 
-    /// <summary>To the parent: follow the task type.</summary>
+    /// <summary>Asks the parent to follow the task type.</summary>
     public sealed record FollowRequested;
 
-    /// <summary>To the parent: send it through the mesh.</summary>
+    /// <summary>Asks the parent to publish an envelope on the mesh.</summary>
     public sealed record Publish(SignedEnvelope Envelope);
 
-    /// <summary>To the parent: envelopes of other peers other than runs, all of one type.</summary>
-    /// <param name="Envelopes">Verified, at least one.</param>
-    /// <param name="ReplyTo">Answered with <see cref="Ingested"/>, or a refusal, once they are journalled or deferred; null: no answer.</param>
+    /// <summary>Delivers envelopes from other peers to the parent. The envelopes all have the same type and are not runs.</summary>
+    /// <param name="Envelopes">The verified envelopes. Never empty.</param>
+    /// <param name="ReplyTo">
+    /// The actor that receives <see cref="Ingested"/> after the envelopes are persisted or deferred, or a refusal. Null if no reply is needed.
+    /// </param>
     public sealed record ReceivedEnvelopes(IReadOnlyList<SignedEnvelope> Envelopes, IActorRef? ReplyTo);
 
-    /// <summary>They are ingested.</summary>
-    /// <param name="Rejected">Ids of those that change nothing, or rank behind the kept ones.</param>
+    /// <summary>Confirms that envelopes were ingested.</summary>
+    /// <param name="Rejected">The ids of the envelopes that changed nothing or ranked too low to be stored.</param>
     public sealed record Ingested(IReadOnlyList<string> Rejected);
 
-    /// <summary>To the runs: rank what has arrived. Answered with <see cref="Ranked"/>, behind what that changes.</summary>
+    /// <summary>
+    /// Instructs the trajectory actor to rank newly arrived runs. The reply is <see cref="Ranked"/>, which follows any resulting change notification.
+    /// </summary>
     public sealed record Rank;
 
-    /// <summary>To the parent: everything that arrived before is ranked and reported.</summary>
+    /// <summary>Notifies the parent that all runs that arrived earlier have been ranked and reported.</summary>
     public sealed record Ranked;
 
-    /// <summary>To the runs: rank again if trust has changed.</summary>
+    /// <summary>Instructs the trajectory actor to rank its runs again if trust has changed.</summary>
     public sealed class CheckTrust
     {
-        /// <summary>The only one.</summary>
+        /// <summary>The singleton instance.</summary>
         public static CheckTrust Instance { get; } = new();
     }
 
-    /// <summary>To the contexts: the task type is being passivated; stop the runs, behind every run that was recorded with a context.</summary>
+    /// <summary>
+    /// Instructs the context actor to stop the trajectory actor during passivation. Routing the stop this way ensures that runs recorded with a context are
+    /// delivered first.
+    /// </summary>
     public sealed record StopRuns;
 
-    /// <summary>To the parent: the comparisons that were due have ended, and their records were sent before.</summary>
+    /// <summary>Notifies the parent that all scheduled syncs have finished and their records have been sent.</summary>
     public sealed record CaughtUp;
 }

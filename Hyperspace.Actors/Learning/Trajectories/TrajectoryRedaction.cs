@@ -5,10 +5,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Takes the secrets out of a run before it is signed; pure but for the run that it changes.</summary>
+/// <summary>Redacts secrets from a run before it is signed. The run is modified in place.</summary>
 internal static class TrajectoryRedaction
 {
-    /// <summary>Changes every text of the run that may hold a secret, and returns what was replaced where.</summary>
+    /// <summary>Redacts every text field of the run that could contain a secret, and returns the replacements by field.</summary>
     public static IReadOnlyList<Replacement> Apply(Trajectory run)
     {
         var replacements = new List<Replacement>();
@@ -43,7 +43,9 @@ internal static class TrajectoryRedaction
         return replacements;
     }
 
-    /// <summary>Leaves the tool's own name, which is the same at every peer, whether it went well, and the code of the error.</summary>
+    /// <summary>
+    /// Removes a private step's input, output and provider. Keeps the tool name, which is the same on every peer, the success flag and the error code.
+    /// </summary>
     private static void Hide(TrajectoryStep step)
     {
         step.Name = step.Name[(step.Name.LastIndexOf('/') + 1)..];

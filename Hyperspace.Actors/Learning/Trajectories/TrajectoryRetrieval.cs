@@ -1,13 +1,17 @@
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Finds runs that are near to an input: cosine of their words, weighted by how rare a word is among the kept runs; pure.</summary>
+/// <summary>
+/// Finds runs that are similar to an input. Similarity is the cosine of the word vectors, with each word weighted by its rarity among the stored runs.
+/// </summary>
 internal static class TrajectoryRetrieval
 {
-    /// <summary>All kinds of runs: the nearest first, then the better ones; everything by reward when there is no input.</summary>
+    /// <summary>Returns runs of any outcome, most similar first and then best first. Without an input, the runs are ordered by reward.</summary>
     public static IReadOnlyList<KeptTrajectory> Query(IReadOnlyList<KeptTrajectory> bestFirst, string? input, int limit) =>
         [.. Ranked(bestFirst, input).Take(limit)];
 
-    /// <summary>Runs in their order, each with its nearness to the input from 0 to 1; all of them near when there is no input.</summary>
+    /// <summary>
+    /// Returns the runs in their original order, each with its similarity to the input, from 0 to 1. Without an input, every run has a similarity of 1.
+    /// </summary>
     public static IEnumerable<(KeptTrajectory Run, double Nearness)> Near(IReadOnlyList<KeptTrajectory> runs, string? input)
     {
         var query = Terms.HashesOf(Terms.Of(input));
@@ -26,13 +30,13 @@ internal static class TrajectoryRetrieval
         var wanted = query.ToHashSet();
         var queryNorm = Math.Sqrt(query.Sum(Weight));
 
-        // Rounding keeps "equally near" from hanging on the last bit.
+        // Round so that floating-point noise does not break ties.
         return runs.Select(run =>
             (run, Math.Round(run.Terms.Where(wanted.Contains).Sum(Weight) / (queryNorm * Math.Max(1e-9, Math.Sqrt(run.Terms.Sum(Weight)))), 3))
         );
     }
 
-    // OrderBy is stable: equally near runs stay best first.
+    // The sort is stable, so equally similar runs stay in best-first order.
     private static IEnumerable<KeptTrajectory> Ranked(IReadOnlyList<KeptTrajectory> bestFirst, string? input) =>
         Near(bestFirst, input).OrderByDescending(near => near.Nearness).Select(near => near.Run);
 }

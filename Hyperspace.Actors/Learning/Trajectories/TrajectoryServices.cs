@@ -3,15 +3,15 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>What the runs of a task type need from outside.</summary>
-/// <param name="Identity">Whose runs are recorded here.</param>
-/// <param name="Clock">Timestamps of envelopes.</param>
-/// <param name="Time">The time for validating envelopes.</param>
-/// <param name="Neighbours">Peers to catch up from.</param>
-/// <param name="Store">Where runs are kept.</param>
-/// <param name="Bodies">Shortened runs made whole.</param>
-/// <param name="SyncInterval">How often a task type is compared with a neighbour, on average.</param>
-/// <param name="Random">Chooses neighbours and moments; safe from any thread.</param>
+/// <summary>The dependencies of the actors that store and exchange a task type's runs.</summary>
+/// <param name="Identity">This peer's identity, which signs local runs.</param>
+/// <param name="Clock">The clock for envelope timestamps.</param>
+/// <param name="Time">The time source for validating envelopes.</param>
+/// <param name="Neighbours">The client that syncs with neighbors.</param>
+/// <param name="Store">The store for runs.</param>
+/// <param name="Bodies">The service that fetches the full bodies of compact runs.</param>
+/// <param name="SyncInterval">The average interval between syncs of a task type with a neighbor.</param>
+/// <param name="Random">A thread-safe random number generator for choosing neighbors and adding jitter.</param>
 internal sealed record TrajectoryServices(
     PeerIdentity Identity,
     HybridClock Clock,

@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>What a run did, without what came of it; pure.</summary>
+/// <summary>Computes a run's shape: a hash of its steps that ignores their results.</summary>
 internal static class TrajectoryShape
 {
     /// <summary>
-    /// The same for runs that took the same steps with the same inputs: a hash, lower-case hex. Of a shortened run not all steps are known:
-    /// it is its own way.
+    /// Returns a lowercase hex hash that is equal for runs that took the same steps with the same inputs. A compact record has a unique shape, because its
+    /// steps are incomplete.
     /// </summary>
     public static string Of(Trajectory run)
     {

@@ -3,32 +3,33 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>How many runs of a task type are kept, per pool. Pools never push each other out.</summary>
-/// <param name="Runs">Runs above <see cref="KeptTrajectory.FailureReward"/>, in envelopes of at most <paramref name="SmallBytes"/>.</param>
-/// <param name="Failures">Failed runs, in such envelopes: a lesson needs both sides.</param>
-/// <param name="LargeRuns">As <paramref name="Runs"/>, in larger envelopes.</param>
-/// <param name="LargeFailures">As <paramref name="Failures"/>, in larger envelopes.</param>
-/// <param name="SmallBytes">Bytes up to which an envelope is small.</param>
+/// <summary>The maximum number of runs in each pool of a task type's working set. Runs in one pool never evict runs in another.</summary>
+/// <param name="Runs">
+/// The maximum number of runs with a reward above <see cref="KeptTrajectory.FailureReward"/> and an envelope of at most <paramref name="SmallBytes"/>.
+/// </param>
+/// <param name="Failures">The maximum number of failed runs in small envelopes. Failures are retained because learning contrasts them with successes.</param>
+/// <param name="LargeRuns">The equivalent of <paramref name="Runs"/> for large envelopes.</param>
+/// <param name="LargeFailures">The equivalent of <paramref name="Failures"/> for large envelopes.</param>
+/// <param name="SmallBytes">The maximum size in bytes of an envelope that counts as small.</param>
 internal sealed record TrajectoryLimits(int Runs, int Failures, int LargeRuns, int LargeFailures, int SmallBytes)
 {
-    /// <summary>Runs of one goal that an author has in a pool.</summary>
+    /// <summary>The maximum number of runs per author and goal in a pool.</summary>
     public int PerGoal { get; init; } = 16;
 
-    /// <summary>Repaired failures, in small envelopes.</summary>
+    /// <summary>The maximum number of repairs in small envelopes.</summary>
     public int Repairs { get; init; } = 128;
 
-    /// <summary>As <see cref="Repairs"/>, in larger envelopes.</summary>
+    /// <summary>The equivalent of <see cref="Repairs"/> for large envelopes.</summary>
     public int LargeRepairs { get; init; } = 16;
 
-    /// <summary>2,256 runs and at most 54 MiB of strangers' runs, and as much of proven authors' and of one's own.</summary>
+    /// <summary>The default limits: 2,256 runs and at most 54 MiB each for untrusted authors, trusted authors and this peer.</summary>
     public static TrajectoryLimits Default { get; } = new(1_536, 512, 48, 16, 16 * 1024);
 }
 
 /// <summary>
-/// The runs of one task type that a peer keeps. The same set of runs, in any order, with any repetition, leaves the same runs kept. Within a pool
-/// every author, within an author every goal, and within a goal every way of reaching it (<see cref="KeptTrajectory.Shape"/>) gets its turn before
-/// anyone's next best run does, and an author has its best few of a goal. A peer's own runs are in pools of their own, and so are those of trusted
-/// authors: identities cost nothing, and no number of strangers can displace either. Repaired failures have theirs, too.
+/// The working set of one task type's runs. The retained runs are independent of ordering and duplicates. Each pool is shared fairly: first among authors, then
+/// among an author's goals, then among a goal's shapes (<see cref="KeptTrajectory.Shape"/>). Each author is also limited to a few runs per goal. Local runs and
+/// trusted authors' runs have separate pools, so that untrusted identities, which are free to create, cannot displace them. Repairs also have separate pools.
 /// </summary>
 internal sealed class TrajectoryState
 {
@@ -59,29 +60,31 @@ internal sealed class TrajectoryState
 
     private readonly record struct Pool(AuthorTrust Of, RunPool Kind, bool Large);
 
-    /// <summary>All kept runs, best first.</summary>
+    /// <summary>All runs in the working set, best first.</summary>
     public IReadOnlyList<KeptTrajectory> BestFirst => field ??= [.. _pools.Values.SelectMany(pool => pool.Values).Order(KeptTrajectory.BestFirst)];
 
-    /// <summary>Bytes of memory that the runs take, roughly.</summary>
+    /// <summary>The approximate memory usage of the runs in bytes.</summary>
     public long Footprint => _pools.Values.Sum(pool => pool.Values.Sum(run => (long)run.Footprint));
 
-    /// <summary>Whether other peers' runs may have been displaced by other authors' ones: there are as many as a pool holds.</summary>
+    /// <summary>Whether any pool of other peers' runs is at capacity, which means that runs may have been evicted.</summary>
     public bool IsFull => _pools.Any(pool => pool.Key.Of != AuthorTrust.Own && pool.Value.Count >= CapOf(pool.Key));
 
-    /// <summary>Nothing kept yet.</summary>
-    /// <param name="self">The peer id of whose runs are one's own.</param>
-    /// <param name="limits">The bounds.</param>
-    /// <param name="isProven">Whether an author is trusted, constant; null: all authors are the same.</param>
+    /// <summary>Creates an empty working set.</summary>
+    /// <param name="self">This peer's id.</param>
+    /// <param name="limits">The pool limits.</param>
+    /// <param name="isProven">
+    /// A predicate that returns whether an author is trusted, or null to treat all authors equally. The result for an author must not change.
+    /// </param>
     public static TrajectoryState Empty(string self, TrajectoryLimits limits, Func<string, bool>? isProven = null) =>
         new(self, limits, isProven ?? (_ => false), ImmutableDictionary<Pool, ImmutableDictionary<string, KeptTrajectory>>.Empty);
 
-    /// <summary>The kept run of that id, if there is one.</summary>
+    /// <summary>Returns the run with the given id, or null if it is not in the working set.</summary>
     public KeptTrajectory? Find(string id) => _pools.Values.Select(pool => pool.GetValueOrDefault(id)).FirstOrDefault(run => run is not null);
 
-    /// <summary>The state with the run; this very state when the run is there already or ranks behind a full pool.</summary>
+    /// <summary>Adds a run. Returns the same instance if the run is already present or ranks too low for a full pool.</summary>
     public TrajectoryState Add(KeptTrajectory run) => AddRange([run]);
 
-    /// <summary>The state with the runs, ranked once for all of them; this very state when it keeps none of them.</summary>
+    /// <summary>Adds several runs with a single ranking pass. Returns the same instance if none of the runs is retained.</summary>
     public TrajectoryState AddRange(IReadOnlyCollection<KeptTrajectory> runs)
     {
         var pools = _pools;
@@ -99,7 +102,9 @@ internal sealed class TrajectoryState
         return ReferenceEquals(pools, _pools) ? this : new TrajectoryState(_self, _limits, _isProven, pools);
     }
 
-    /// <summary>Ids of the runs that have to go when others come. The same ones as if these came one by one (see <see cref="FairShare"/>).</summary>
+    /// <summary>
+    /// Returns the ids of the runs to evict when runs are added. The result is the same as if the runs were added one at a time (see <see cref="FairShare"/>).
+    /// </summary>
     private HashSet<string> Excess(Pool key, ImmutableDictionary<string, KeptTrajectory> pool, List<KeptTrajectory> added)
     {
         var gone = new HashSet<string>(StringComparer.Ordinal);

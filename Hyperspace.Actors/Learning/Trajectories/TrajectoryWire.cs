@@ -6,17 +6,19 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Converts runs between the records of the API and the protobuf messages that are signed; pure.</summary>
+/// <summary>Converts runs between the API records and the signed protobuf messages.</summary>
 internal static class TrajectoryWire
 {
-    /// <summary>Most bytes of runs in one reply; the reply may cross between processes.</summary>
+    /// <summary>The maximum total size of the runs in one reply, in bytes. The limit exists because a reply may be sent between processes.</summary>
     private const int MaxReplyBytes = 4 * 1024 * 1024;
 
-    /// <summary>The run as it is signed: checked, its secrets taken out, checked again. Null with a refusal when it breaks the rules.</summary>
+    /// <summary>
+    /// Creates the message to sign by validating the run, redacting its secrets and validating it again. Returns null and sets a refusal if the run is invalid.
+    /// </summary>
     public static Trajectory? FromRecord(TrajectoryCommands.Record record, DateTimeOffset now, out Refusal? refusal) =>
         FromRecord(record, now, out _, out refusal);
 
-    /// <summary>As the other; with what was taken out.</summary>
+    /// <summary>Creates the message to sign and also returns the redactions that were made. Returns null and sets a refusal if the run is invalid.</summary>
     public static Trajectory? FromRecord(
         TrajectoryCommands.Record record,
         DateTimeOffset now,
@@ -30,7 +32,7 @@ internal static class TrajectoryWire
             || record.Steps.Any(step => step is null || step.Kind is null || step.Name is null || step.Duration < TimeSpan.Zero)
         )
         {
-            refusal = new Refusal(ErrorCodes.InvalidParams, "Give at least one step, each with a kind, a name and a duration that is not negative.");
+            refusal = new Refusal(ErrorCodes.InvalidParams, "Invalid steps: expected at least one step, each with a kind, a name and a non-negative duration.");
             return null;
         }
 
@@ -38,7 +40,7 @@ internal static class TrajectoryWire
         {
             refusal = new Refusal(
                 ErrorCodes.TooLarge,
-                $"A run has at most {TrajectoryRules.MaxSteps} steps, not {record.Steps.Count}; record the ones that mattered."
+                $"The run has {record.Steps.Count} steps; the maximum is {TrajectoryRules.MaxSteps}. Record only the relevant steps."
             );
             return null;
         }
@@ -51,7 +53,7 @@ internal static class TrajectoryWire
 
         if (record.Repairs is { } repairs && !TrajectoryRules.IsTrajectoryId(repairs))
         {
-            refusal = new Refusal(ErrorCodes.InvalidParams, "'repairs' is the trajectory id of the failed run.");
+            refusal = new Refusal(ErrorCodes.InvalidParams, "Invalid 'repairs': expected the trajectory id of the failed run.");
             return null;
         }
 
@@ -80,7 +82,7 @@ internal static class TrajectoryWire
             })
         );
 
-        // Sizes are checked before the patterns run over the text, and after, since a placeholder may be longer.
+        // Validate sizes before the redaction patterns scan the text, and again afterward, because a placeholder can be longer than the secret.
         refusal = TrajectoryRules.Check(run);
         if (refusal is null)
         {
@@ -91,10 +93,10 @@ internal static class TrajectoryWire
         return refusal is null ? run : null;
     }
 
-    /// <summary>The run as callers see it.</summary>
+    /// <summary>Converts a stored run to the view that is returned to callers.</summary>
     public static TrajectoryView ToView(KeptTrajectory kept) => ToView(kept.Id, kept.Author, kept.Parse());
 
-    /// <summary>The run made whole, as callers see it; fields that only the signed record has are taken from there.</summary>
+    /// <summary>Converts a full run to the view that is returned to callers. Fields that exist only in the signed record are copied from that record.</summary>
     public static TrajectoryView ToView(KeptTrajectory kept, Trajectory record, Trajectory whole) =>
         ToView(kept.Id, kept.Author, whole) with
         {
@@ -103,7 +105,7 @@ internal static class TrajectoryWire
             BodyBytes = (long)record.BodyBytes,
         };
 
-    /// <summary>What recording would share of a run; null with a refusal when it would not be recorded.</summary>
+    /// <summary>Previews the data that recording a run would share. Returns null and sets a refusal if the run would be rejected.</summary>
     public static TrajectoryPreview? Preview(TrajectoryCommands.Record record, string self, DateTimeOffset now, out Refusal? refusal)
     {
         var run = FromRecord(record, now, out var replacements, out refusal);
@@ -112,7 +114,7 @@ internal static class TrajectoryWire
         return refusal is null ? new TrajectoryPreview(ToView("", self, run!), replacements, bytes, BodyByHash: CompactRecord.Of(run!).Body is not null) : null;
     }
 
-    /// <summary>The first of the runs as callers see them, while their envelopes have at most <see cref="MaxReplyBytes"/> together.</summary>
+    /// <summary>Converts runs to views in order, stopping when the total envelope size would exceed <see cref="MaxReplyBytes"/>.</summary>
     public static IReadOnlyList<TrajectoryView> ToViews(IEnumerable<KeptTrajectory> runs)
     {
         var bytes = 0;
