@@ -9,22 +9,22 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools;
 
-/// <summary>Messages of the tool registry to its <see cref="McpConnectorActor"/>.</summary>
+/// <summary>The messages that the tool registry sends to its <see cref="McpConnectorActor"/>.</summary>
 internal static class McpConnectorCommands
 {
-    /// <summary>The registry journalled this server: it stays connected.</summary>
+    /// <summary>Keeps a server connected after the registry has persisted it.</summary>
     public sealed record Keep(McpServerSpec Spec);
 
-    /// <summary>The registry refused the server's registration, so its connection goes back to what the registry last journalled.</summary>
+    /// <summary>Reverts a server's connection to its last persisted state after the registry refused a registration.</summary>
     public sealed record Release(string Key);
 
-    /// <summary>The registry removed the server: its process ends.</summary>
+    /// <summary>Stops a server after the registry has removed it.</summary>
     public sealed record Remove(string Key);
 }
 
 /// <summary>
-/// Connects the MCP servers of the tool registry, its parent: starts those that are registered, asks a new one for its tools, and gives the
-/// registry every list that a server sends. The registry decides which tools are offered. Limits how many registrations run at once.
+/// Manages MCP server connections for its parent, the tool registry. Starts registered servers, lists the tools of new servers, and forwards every tool list to
+/// the registry, which decides which tools to offer. Limits the number of concurrent registrations.
 /// </summary>
 internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 {
@@ -34,9 +34,9 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<string, Registration> _registrations = new(StringComparer.Ordinal);
 
-    /// <summary>Makes the actor.</summary>
-    /// <param name="catalog">The registry's journalled state.</param>
-    /// <param name="servers">The connections.</param>
+    /// <summary>Creates the actor.</summary>
+    /// <param name="catalog">The registry's persisted state.</param>
+    /// <param name="servers">The pool of server connections.</param>
     public McpConnectorActor(ToolCatalog catalog, McpServers servers)
     {
         (_catalog, _servers) = (catalog, servers);
@@ -47,14 +47,14 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         Receive<McpConnectorCommands.Remove>(removed => Remove(removed.Key));
         Receive<RemoveUnregistered>(unused => Release(unused.Key, atOnce: true));
         Receive<Akka.Done>(_ => { });
-        Receive<Status.Failure>(failed => _log.Warning(failed.Cause, "An MCP server did not end as it should."));
+        Receive<Status.Failure>(failed => _log.Warning(failed.Cause, "An MCP server did not shut down cleanly."));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
-        // A server whose registration was under way when the registry stopped.
+        // Remove servers whose registration was in progress when the registry stopped.
         foreach (var key in _servers.Keys.Except(_catalog.State.Servers.Keys))
         {
             Remove(key);
@@ -79,7 +79,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             registration.ReplyTo.Tell(
                 ToolRegistryActor.JournalFailed with
                 {
-                    Message = "The tool registry stopped before the server was registered, so nothing changed. Register it again in a moment.",
+                    Message = "The tool registry stopped before the server was registered. Nothing was changed. Try again shortly.",
                 }
             );
         }
@@ -99,7 +99,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             Sender.Tell(
                 new Refusal(
                     ErrorCodes.InvalidParams,
-                    "'stateless' lets several processes run a command (stdio://…); an HTTP server runs where it is. Leave it out."
+                    "'stateless' applies only to stdio:// servers, which several processes can run. Omit it for an HTTP server."
                 )
             );
             return;
@@ -107,14 +107,14 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
 
         if (_registrations.Count >= ToolLimits.McpRegistrations)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"{ToolLimits.McpRegistrations} MCP servers are being registered; try again when one is done."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent MCP server registrations; the maximum is {ToolLimits.McpRegistrations}. Try again when one has finished."));
             return;
         }
 
         if (_registrations.Remove(spec.Key, out var earlier))
         {
-            // A client that timed out may have asked again, for fewer tools.
-            earlier.ReplyTo.Tell(new Refusal(ErrorCodes.Conflict, "The same MCP server was registered again before this was done; that one counts."));
+            // The latest registration wins: a client that timed out may have retried with fewer tools.
+            earlier.ReplyTo.Tell(new Refusal(ErrorCodes.Conflict, "This registration was superseded by a newer registration of the same MCP server."));
         }
 
         var registration = new Registration(Sender, command, spec);
@@ -125,11 +125,11 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
             .PipeTo(
                 Self,
                 success: result => new Connected(registration, result.Connection, result.Refusal),
-                failure: e => new Connected(registration, null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server could not be asked: {e.Message}"))
+                failure: e => new Connected(registration, null, new Refusal(ErrorCodes.BridgeFailed, $"Could not list the MCP server's tools: {e.Message}"))
             );
     }
 
-    /// <summary>Has the registry decide on a connected server's tools, or answers with their names when none was asked for.</summary>
+    /// <summary>Passes a connected server's tools to the registry. If the command selected no tools, replies with the available tool names instead.</summary>
     private void Offer(Connected connected)
     {
         var (replyTo, command, spec) = connected.Registration;
@@ -152,7 +152,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         {
             Release(key, atOnce: false);
             replyTo.Tell(
-                new McpServerRegistered([], [.. tools.Where(t => t.Unusable is not null).Select(t => $"The bridge can't run '{t.Name}': {t.Unusable}.")])
+                new McpServerRegistered([], [.. tools.Where(t => t.Unusable is not null).Select(t => $"The bridge cannot run '{t.Name}': {t.Unusable}.")])
                 {
                     Available = [.. tools.Where(t => t.Unusable is null).Select(t => t.Name)],
                 }
@@ -179,8 +179,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         }
     }
 
-    // The server is again what the journal says: connected as it was before, or removed. While it is being registered once more, the
-    // end of that registration decides.
+    // Reverts the server to its persisted state by restoring its settings or removing it. A newer registration in progress takes precedence.
     private void Release(string key, bool atOnce)
     {
         if (_registrations.ContainsKey(key))

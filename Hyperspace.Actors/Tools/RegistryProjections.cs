@@ -6,19 +6,19 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// Keeps everything that is derived from the tool registry's journal in step with it: the catalog for calls, the members' copy of it, the
-/// matrix, and the capability record that other peers read.
+/// Updates the state derived from the tool registry's journal: the tool catalog, the cluster members' read copies, the matrix, and the capability record that
+/// other peers read.
 /// </summary>
-/// <param name="catalog">The state for readers on other threads.</param>
-/// <param name="copy">Copies the catalog to the members of the cluster; null when there is none.</param>
-/// <param name="feed">What the matrix can find.</param>
-/// <param name="publisher">Publishes the capability record; null on a light peer, which offers nothing.</param>
+/// <param name="catalog">The registry state exposed to other threads.</param>
+/// <param name="copy">Copies the catalog to the cluster members, or null if there is no cluster.</param>
+/// <param name="feed">Feeds this peer's capabilities to the matrix.</param>
+/// <param name="publisher">The actor that publishes the capability record, or null on a light peer, which offers no tools.</param>
 internal sealed class RegistryProjections(ToolCatalog catalog, Action? copy, CapabilityFeed feed, IActorRef? publisher)
 {
-    /// <summary>Whether anybody can find and call this peer's tools.</summary>
+    /// <summary>Whether other peers can discover and call this peer's tools.</summary>
     public bool CanPublish => publisher is not null;
 
-    /// <summary>The journal has been read.</summary>
+    /// <summary>Initializes the projections after the journal has been replayed.</summary>
     public void Recovered(ToolRegistryState state)
     {
         Show(state);
@@ -28,7 +28,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? copy, Cap
         }
     }
 
-    /// <summary>An event was journalled.</summary>
+    /// <summary>Handles one persisted event.</summary>
     public void Apply(IToolRegistryEvent happened)
     {
         if (happened is ToolAdded added)
@@ -37,7 +37,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? copy, Cap
         }
     }
 
-    /// <summary>All events of a command were journalled and have led to this state.</summary>
+    /// <summary>Publishes the new state after all events of a command have been persisted.</summary>
     public void Changed(ToolRegistryState state)
     {
         Show(state);

@@ -15,8 +15,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// The tools of this peer: journals what <see cref="ToolRegistryState"/> decides, then replies. <see cref="RegistryProjections"/> shows the
-/// result to the rest of the peer, and a <see cref="McpConnectorActor"/> connects the MCP servers.
+/// The registry of this peer's tools. Persists the events that <see cref="ToolRegistryState"/> produces, then replies. <see cref="RegistryProjections"/>
+/// publishes the state to the rest of the peer, and a <see cref="McpConnectorActor"/> manages the MCP server connections.
 /// </summary>
 internal sealed class ToolRegistryActor : JournaledActor
 {
@@ -29,7 +29,7 @@ internal sealed class ToolRegistryActor : JournaledActor
     private ToolRegistryState _state = ToolRegistryState.Empty;
     private IActorRef _connector = ActorRefs.Nobody;
 
-    /// <summary>Makes the registry.</summary>
+    /// <summary>Creates the registry actor.</summary>
     public ToolRegistryActor(ToolCatalog catalog, McpServers servers, RegistryProjections projections, CardReader cards)
         : base("tool-registry", Journals.Default)
     {
@@ -55,11 +55,11 @@ internal sealed class ToolRegistryActor : JournaledActor
         Command<ReadCard>(read => PersistAndReply(_state.Decide(read), names => new AgentAnnounced(IdOf(names[0]), read.NoteFor(names[0]))));
     }
 
-    /// <summary>What is answered when a change of the tools could not be written, and while the registry starts anew after that.</summary>
+    /// <summary>The refusal returned when a change cannot be persisted, and while the registry restarts after that failure.</summary>
     public static Refusal JournalFailed { get; } =
         new(
             ErrorCodes.JournalFailed,
-            "The journal of this peer's tools could not be written, so nothing changed. Check the disk of the data directory, then try again."
+            "Could not write the tool registry's journal. Nothing was changed. Check the disk that holds the data directory, then try again."
         );
 
     protected override object Unwritten => JournalFailed;
@@ -67,10 +67,10 @@ internal sealed class ToolRegistryActor : JournaledActor
     protected override string? Problem =>
         _state.Servers.Where(server => _servers.IsFailing(server.Key)).Select(server => server.Value.Prefix).Order(StringComparer.Ordinal).ToList()
             is { Count: > 0 } failing
-            ? $"MCP servers that cannot be used now: {string.Join(", ", failing)}."
+            ? $"Unavailable MCP servers: {string.Join(", ", failing)}."
             : null;
 
-    /// <summary>The name of an own tool that is named by its id or its name.</summary>
+    /// <summary>Returns the name of a local tool, given either its id or its name.</summary>
     private string NameOf(string tool) =>
         tool.StartsWith($"{_catalog.Self}/", StringComparison.Ordinal) ? tool[(tool.IndexOf('/', StringComparison.Ordinal) + 1)..] : tool;
 
@@ -99,7 +99,7 @@ internal sealed class ToolRegistryActor : JournaledActor
         _connector = Context.ActorOf(ActorProps.Of(() => new McpConnectorActor(_catalog, _servers)), "mcp-connector");
     }
 
-    // A light peer announces and serves nothing, so its tools would be registered for nobody.
+    // A light peer announces and serves nothing, so its tools could never be called.
     private void IfPublished(Action then)
     {
         if (_projections.CanPublish)
@@ -108,14 +108,14 @@ internal sealed class ToolRegistryActor : JournaledActor
             return;
         }
 
-        Sender.Tell(new Refusal(ErrorCodes.OperationDenied, "A light peer offers no tools: nobody could find or call them. Start it with --profile full."));
+        Sender.Tell(new Refusal(ErrorCodes.OperationDenied, "A light peer cannot offer tools, because other peers cannot discover or call them. Start the peer with --profile full."));
     }
 
     private void Register(ToolCommands.Register command)
     {
         if (command.Provider.Type == McpRunner.TypeName)
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Tools of MCP servers are registered with bridge.registerMCPServer."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "MCP tools cannot be registered directly. Use bridge.registerMCPServer."));
             return;
         }
 
@@ -142,7 +142,7 @@ internal sealed class ToolRegistryActor : JournaledActor
                 "",
                 null,
                 false,
-                new Refusal(ErrorCodes.Internal, $"The agent's card could not be read: {e.Message}")
+                new Refusal(ErrorCodes.Internal, $"Could not read the agent card: {e.Message}")
             ));
 
     private void Attach(AttachMcpServer command)
@@ -172,7 +172,7 @@ internal sealed class ToolRegistryActor : JournaledActor
     {
         foreach (var refusal in skipped)
         {
-            Log.Warning("A tool of an MCP server is left out. {0}", refusal.Message);
+            Log.Warning("Skipped an MCP tool. {0}", refusal.Message);
         }
     }
 
@@ -205,10 +205,10 @@ internal sealed class ToolRegistryActor : JournaledActor
         switch (happened)
         {
             case ToolAdded { Tool.Definition: var tool }:
-                Log.Info("Offers {0} for {1}", tool.Name, tool.Price.IsZero ? "nothing" : ToolPrice.Of(tool).ToString());
+                Log.Info("Registered tool {0}, which costs {1}", tool.Name, tool.Price.IsZero ? "nothing" : ToolPrice.Of(tool).ToString());
                 break;
             case ToolRemoved removed:
-                Log.Info("Offers {0} no more", removed.Name);
+                Log.Info("Unregistered tool {0}", removed.Name);
                 break;
         }
     }

@@ -9,14 +9,14 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// Takes what is asked of tools: runs each call in an actor of its own, and passes searches to discovery and the rest to the
-/// registry. Neither of those takes a running call with it when it stops.
+/// The entry point for tool commands. Runs each call in its own child actor, forwards searches to the discovery actor, and forwards all other commands to the
+/// registry. Running calls are unaffected if either of those actors stops.
 /// </summary>
 internal sealed class ToolsActor : HandlerActor
 {
     private int _calls;
 
-    /// <summary>Makes the actor.</summary>
+    /// <summary>Creates the actor.</summary>
     public ToolsActor(InvocationServices services, IActorRef registry, IActorRef discovery, AnnouncedCards cards)
     {
         Receive<ToolCommands.Invoke>(invoke => Call((id, _) => ToolCall.Of(services, invoke, id), invoke.Timeout));
@@ -27,14 +27,14 @@ internal sealed class ToolsActor : HandlerActor
         ReceiveAny(registry.Forward);
     }
 
-    // A call that was begun may have been paid for: it is never run again.
+    // Never restart a call: it may already have been paid for.
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
 
     private void Call(Func<string, IActorRef, (ToolCall? Call, Refusal? Refusal)> make, TimeSpan timeout)
     {
         if (_calls >= ToolLimits.Calls)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"{ToolLimits.Calls} calls are running; try again when some have ended."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent calls; the maximum is {ToolLimits.Calls}. Try again when a call has finished."));
             return;
         }
 

@@ -39,17 +39,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Tools;
 
-/// <summary>How the tool primitive is wired in.</summary>
+/// <summary>Extension methods that add the tool subsystem to an actor system.</summary>
 public static class ToolsExtensions
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Tools"/> and serves <c>tool.invoke</c> and <c>capabilities.get</c>. Needs as services
-    /// <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>,
-    /// <see cref="ReputationExtensions.AddTrust"/>,
-    /// <see cref="IRpc"/> and <see cref="IContentRouting"/>, and <see cref="ActorKeys.Gossip"/> in the registry before it.
-    /// <see cref="ActorKeys.Matrix"/> is told of capabilities when it is there before. Sessions and channels are looked up when they are needed.
+    /// Registers <see cref="ActorKeys.Tools"/> and serves <c>tool.invoke</c> and <c>capabilities.get</c>. Requires the services <see cref="PeerIdentity"/>,
+    /// <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/> and
+    /// <see cref="IContentRouting"/>, and those added by <see cref="ReputationExtensions.AddTrust"/>. <see cref="ActorKeys.Gossip"/> must be registered first.
+    /// <see cref="ActorKeys.Matrix"/> receives capabilities only if it is registered first. Sessions and channels are resolved on demand.
     /// </summary>
     public static AkkaConfigurationBuilder WithTools(this AkkaConfigurationBuilder builder) =>
         builder
@@ -74,7 +73,7 @@ public static class ToolsExtensions
             .WaitForRecovery<ActorKeys.Tools>(new ToolCommands.List(), "this peer has no tools");
 
     /// <summary>
-    /// Serves processes that stand by. One that takes over must run the peer all the same when its address can't be had: then tools run here only.
+    /// Starts the listener for followers. If the address is unavailable, a new leader must still run the peer, so all tools then run in this process.
     /// </summary>
     private static StandbyListener? Listen(ActorSystem system, PeerServices peer, StandbyProcesses processes, ProcessStatus status)
     {
@@ -91,7 +90,7 @@ public static class ToolsExtensions
         }
         catch (IOException e)
         {
-            log.Warning("{0} Until then all tools run in this process.", e.Message);
+            log.Warning("{0} Until then, all tools run in this process.", e.Message);
             return null;
         }
     }
@@ -112,7 +111,7 @@ public static class ToolsExtensions
         var http = new HttpRunner(new SignedRequests(peer.Identity, peer.Time));
         var agents = new AgentHttp();
 
-        // Not before the calls have ended.
+        // Dispose only after all calls have finished.
         system.CloseAtEnd(agents.Dispose);
         var log = Logging.GetLogger(system, typeof(ToolsActor));
         var begin = BackgroundWork.Of(system, typeof(ToolsActor), peer.Time);

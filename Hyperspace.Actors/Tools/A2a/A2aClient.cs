@@ -10,22 +10,25 @@ using Hyperspace.Actors.Tools.Runners;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>Speaks to one agent by A2A 1.0 or 0.3 (ADR-0042 says why not by a package). What the agent answers has a limit and is a value.</summary>
-/// <param name="http">Sends the requests.</param>
-/// <param name="agent">Where to.</param>
-/// <param name="headers">Of each request.</param>
+/// <summary>
+/// A client for one agent that uses A2A 1.0 or 0.3. Responses are limited in size, and agent errors are returned as values. ADR-0042 explains why no package is
+/// used.
+/// </summary>
+/// <param name="http">The HTTP client that sends the requests.</param>
+/// <param name="agent">The agent's endpoint and protocol.</param>
+/// <param name="headers">The headers to add to each request.</param>
 internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnlyDictionary<string, string> headers)
 {
-    // A result in base64, and what stands around it.
+    // Allows for a base64-encoded result and its envelope.
     private const int MaxAnswer = 2 * ToolLimits.ResultBytes;
 
-    // The last messages are enough to find what the agent said last.
+    // A few recent messages are enough to find the agent's last reply.
     private const int History = 4;
 
-    /// <summary>Sends a message; gives what comes back until the agent has no more to say or the caller stops to listen.</summary>
-    /// <param name="given">A tool's parameters: message, data, contextId, taskId.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="HttpRequestException">The agent can't be reached.</exception>
+    /// <summary>Sends a message and yields the agent's responses until the stream ends or the caller stops enumerating.</summary>
+    /// <param name="given">The tool's parameters: message, data, contextId and taskId.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
+    /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
     public async IAsyncEnumerable<AgentAnswer> SendAsync(JsonElement given, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var parameters = new JsonObject
@@ -53,16 +56,16 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         }
     }
 
-    /// <summary>How a task is.</summary>
-    /// <exception cref="HttpRequestException">The agent can't be reached.</exception>
+    /// <summary>Gets the current state of a task.</summary>
+    /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
     public Task<AgentAnswer> GetTaskAsync(string id, CancellationToken cancellationToken) =>
         CallAsync(
             RequestOf("GetTask", "tasks/get", HttpMethod.Get, $"tasks/{Uri.EscapeDataString(id)}", new JsonObject { ["id"] = id, ["historyLength"] = History }),
             cancellationToken
         );
 
-    /// <summary>Tells the agent to stop working on a task.</summary>
-    /// <exception cref="HttpRequestException">The agent can't be reached.</exception>
+    /// <summary>Requests cancellation of a task.</summary>
+    /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
     public Task<AgentAnswer> CancelTaskAsync(string id, CancellationToken cancellationToken) =>
         CallAsync(
             RequestOf("CancelTask", "tasks/cancel", HttpMethod.Post, $"tasks/{Uri.EscapeDataString(id)}:cancel", new JsonObject { ["id"] = id }),
@@ -83,7 +86,7 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
         if (await BoundedReader.ReadAsync(body, MaxAnswer, cancellationToken).ConfigureAwait(false) is not { } bytes)
         {
-            return AgentAnswer.Unreadable($"The agent's answer has more than {MaxAnswer} bytes.");
+            return AgentAnswer.Unreadable($"The agent's response exceeds {MaxAnswer} bytes.");
         }
 
         var answer = AgentAnswer.Read(Encoding.UTF8.GetString(bytes));
@@ -91,7 +94,8 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
             ? answer
             : AgentAnswer.Failed(
                 (int)response.StatusCode,
-                $"It answered {(int)response.StatusCode} {response.ReasonPhrase}{(answer.Error is { IsReadable: true } error ? $": {error.Message}" : ".")}"
+                $"The server returned {(int)response.StatusCode} "
+                    + $"{response.ReasonPhrase}{(answer.Error is { IsReadable: true } error ? $": {error.Message}" : ".")}"
             );
     }
 
@@ -141,7 +145,7 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         var parts = new JsonArray(text);
         if (given.MemberOf("data") is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } data)
         {
-            // A2A 0.3 takes objects only.
+            // A2A 0.3 accepts only objects as data.
             var isWrapped = agent.IsLegacy && data.ValueKind != JsonValueKind.Object;
             parts.Add(
                 new JsonObject
@@ -186,7 +190,7 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
             _left -= read.Length;
             if (_left < 0)
             {
-                throw new HttpRequestException($"It sent more than {TokenReader.MaxBody} bytes.");
+                throw new HttpRequestException($"The response stream exceeds {TokenReader.MaxBody} bytes.");
             }
         }
     }

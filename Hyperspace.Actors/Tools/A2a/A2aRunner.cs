@@ -8,27 +8,28 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.A2a;
 
 /// <summary>
-/// Provider type "a2a": sends a message to an A2A agent and waits until its task ends or asks for something. When the call is cancelled, so is
-/// the task.
+/// The runner for provider type "a2a". Sends a message to an A2A agent and waits until the task finishes or requires input. Canceling the call also cancels the
+/// task.
 /// </summary>
-/// <param name="http">The way to agents.</param>
-/// <param name="time">For the waits between questions after a task.</param>
+/// <param name="http">The HTTP clients for agents.</param>
+/// <param name="time">The time provider for delays between task polls.</param>
 internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
 {
     public const string TypeName = "a2a";
 
-    /// <summary>What every agent takes.</summary>
+    /// <summary>The input schema that all A2A agents share.</summary>
     public static readonly string InputSchema = """
         {"type":"object","properties":{
-        "message":{"type":"string","description":"What the agent is to do, in words."},
-        "data":{"description":"Data for it, as JSON."},
-        "contextId":{"type":"string","maxLength":256,"description":"Messages with the same contextId are one conversation.
-         For a new one make up a UUID; without it each message stands alone."},
-        "taskId":{"type":"string","maxLength":256,"description":"The task that waits for this answer, as the agent's question gave it."}
+        "message":{"type":"string","description":"The instruction or question for the agent, in natural language."},
+        "data":{"description":"Structured input for the agent, as any JSON value. Default: none."},
+        "contextId":{"type":"string","maxLength":256,"description":"Conversation id, 16 to 256 characters. Generate a UUID to start
+         a conversation and reuse it in later messages. Default: the message is not part of a conversation."},
+        "taskId":{"type":"string","maxLength":256,"description":"To reply to a question from the agent, pass the taskId returned
+         with that question (16 to 256 characters). Default: the message starts a new task."}
         },"required":["message"],"additionalProperties":false}
         """.ReplaceLineEndings("");
 
-    // Agents give a task's result to whoever names its conversation, and all callers are one client to them.
+    // Ids must be unguessable: agents return a task's result to any client that has its id, and cannot distinguish this peer's callers.
     private const int ShortestContext = 16;
     private const int MostLostRequests = 5;
     private static readonly TimeSpan FirstWait = TimeSpan.FromMilliseconds(50);
@@ -37,12 +38,12 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
 
     public string Type => TypeName;
 
-    public Refusal? Accept(string configuration) => new(ErrorCodes.InvalidParams, "A2A agents are registered with bridge.announceA2AAgent.");
+    public Refusal? Accept(string configuration) => new(ErrorCodes.InvalidParams, "A2A agents cannot be registered directly. Use bridge.announceA2AAgent.");
 
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
         new(
             A2aConfiguration.Parse(configuration).Interface is null
-                ? new Refusal(ErrorCodes.BridgeFailed, $"The agent '{definition.Name}' can only be found, not called: its card names no interface for that.")
+                ? new Refusal(ErrorCodes.BridgeFailed, $"The agent '{definition.Name}' is discoverable but not callable, because its card declares no supported interface.")
                 : null
         );
 
@@ -54,8 +55,8 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         {
             return ToolRun.Failure(
                 ErrorCodes.InvalidParams,
-                $"An agent whose tasks have ids of less than {ShortestContext} characters can't be answered: anybody could guess them. "
-                    + "Say all of it in one message."
+                $"Cannot reply to a task whose id is shorter than {ShortestContext} characters, because other callers could guess the id. "
+                    + $"Send the whole request in one message."
             );
         }
 
@@ -63,7 +64,7 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         {
             return ToolRun.Failure(
                 ErrorCodes.InvalidParams,
-                $"A contextId of your own has {ShortestContext} characters or more, which nobody guesses: make up a UUID."
+                $"contextId must have at least {ShortestContext} characters so that it cannot be guessed. Use a random UUID."
             );
         }
 
@@ -71,7 +72,7 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         {
             var run = AgentResults.ToRun(await AskAsync(agent, given.RootElement, cancellationToken).ConfigureAwait(false));
 
-            // Servers quote the credentials that they refuse, and some those that they take.
+            // Servers echo rejected credentials, and some also echo accepted credentials.
             return run with
             {
                 Error = run.Error is { } error ? agent.Endpoint.Redact(error) : null,
@@ -82,7 +83,7 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         }
         catch (Exception e) when (IsLost(e, cancellationToken))
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, $"The agent can't be reached: {e.Message}");
+            return ToolRun.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {e.Message}");
         }
     }
 
@@ -113,17 +114,17 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         return refused!;
     }
 
-    /// <summary>Sends the message and follows the news of its task, if the agent sends some.</summary>
+    /// <summary>Sends the message and reads any task updates that the agent streams.</summary>
     private static async Task<AgentAnswer> ListenAsync(A2aClient client, JsonElement given, TaskOfCall task, CancellationToken cancellationToken)
     {
-        var last = AgentAnswer.Unreadable("The agent answered with nothing.");
+        var last = AgentAnswer.Unreadable("The agent returned an empty response.");
         try
         {
             await foreach (var answer in client.SendAsync(given, cancellationToken).ConfigureAwait(false))
             {
                 if (answer.Error is not null && task.Id is not null)
                 {
-                    // The stream is broken, and not the task.
+                    // Only the stream failed; the task may still be running.
                     break;
                 }
 
@@ -137,13 +138,13 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         }
         catch (Exception e) when (task.Id is not null && IsLost(e, cancellationToken))
         {
-            // The task goes on, and is asked for.
+            // The task is still running, so fall back to polling.
         }
 
         return last;
     }
 
-    /// <summary>Asks for the task until it is at rest and all of it is known.</summary>
+    /// <summary>Polls the task until it reaches a terminal or interrupted state and its complete content is available.</summary>
     private async Task<AgentAnswer> WaitAsync(A2aClient client, AgentAnswer answer, TaskOfCall task, CancellationToken cancellationToken)
     {
         var (wait, lost) = (FirstWait, 0);
@@ -151,7 +152,7 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         {
             if (task.Id is null)
             {
-                return AgentAnswer.Unreadable("The agent answered with neither a message nor a task.");
+                return AgentAnswer.Unreadable("The agent's response contains neither a message nor a task.");
             }
 
             if (!answer.IsAtRest)
@@ -177,7 +178,7 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         return answer;
     }
 
-    /// <summary>Whether a request was lost, by the agent or by its own time-out, and not ended by the caller.</summary>
+    /// <summary>Returns whether a request failed because of a network error or its own timeout, rather than cancellation by the caller.</summary>
     private static bool IsLost(Exception e, CancellationToken cancellationToken) =>
         e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 
@@ -190,7 +191,7 @@ internal sealed class A2aRunner(AgentHttp http, TimeProvider time) : IToolRunner
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
         {
-            // Nobody is left to be told: the call has ended, and the agent is gone.
+            // Best effort: the call has already ended, and the agent is unreachable.
         }
     }
 

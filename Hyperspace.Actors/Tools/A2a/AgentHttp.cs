@@ -3,18 +3,18 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>HTTP to agents. Follows no redirects, which could take credentials elsewhere; each call has its own time limit.</summary>
+/// <summary>The HTTP clients for A2A agents. Redirects are disabled because they could leak credentials. Each call sets its own timeout.</summary>
 internal sealed class AgentHttp : IDisposable
 {
     private readonly Lazy<HttpClient> _own = new(() => Client(new SocketsHttpHandler()));
 
-    // A proxy would connect in our stead, past the address check.
+    // A proxy would open the connection itself and bypass the address check.
     private readonly Lazy<HttpClient> _public = new(() => Client(new SocketsHttpHandler { ConnectCallback = PublicAddresses.ConnectAsync, UseProxy = false }));
 
-    /// <summary>For addresses that this peer's owner chose: they may be in a private network.</summary>
+    /// <summary>The client for addresses chosen by this peer's owner. Allows private networks.</summary>
     public HttpClient Own => _own.Value;
 
-    /// <summary>For addresses that others chose: connects to public ones only.</summary>
+    /// <summary>The client for untrusted addresses. Connects only to public addresses.</summary>
     public HttpClient Public => _public.Value;
 
     public void Dispose()

@@ -3,17 +3,17 @@ using Hyperspace.Actors.Tools.Mcp;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>Where and how an agent takes messages.</summary>
-/// <param name="Url">Its address.</param>
-/// <param name="IsRest">By A2A's HTTP+JSON; else by its JSON-RPC.</param>
-/// <param name="IsLegacy">By A2A 0.3; else by 1.0.</param>
-/// <param name="Tenant">Which agent of several at that address; empty: there is one.</param>
-/// <param name="Streams">Whether it sends news of a task as they come.</param>
+/// <summary>The endpoint and protocol through which an A2A agent accepts messages.</summary>
+/// <param name="Url">The agent's URL.</param>
+/// <param name="IsRest">True for the HTTP+JSON binding; false for JSON-RPC.</param>
+/// <param name="IsLegacy">True for A2A 0.3; false for A2A 1.0.</param>
+/// <param name="Tenant">The tenant that selects one of several agents at the URL, or empty if there is only one agent.</param>
+/// <param name="Streams">Whether the agent streams task updates.</param>
 internal sealed record AgentInterface(string Url, bool IsRest, bool IsLegacy, string Tenant, bool Streams)
 {
     /// <summary>
-    /// As the card says, and then what else agents answer to whose card is wrong about them. The next way is only tried when the agent did not
-    /// know the call, so that it does nothing twice.
+    /// Returns the interface that the card declares, followed by fallbacks for agents whose card is inaccurate. Try a fallback only if the agent rejected the
+    /// request as unsupported, so that no work is done twice.
     /// </summary>
     public IEnumerable<AgentInterface> Ways()
     {
@@ -37,15 +37,15 @@ internal sealed record AgentInterface(string Url, bool IsRest, bool IsLegacy, st
     }
 }
 
-/// <summary>What a runner needs to call an agent: written into its tool's <see cref="Contracts.Tools.ToolProvider"/>.</summary>
-/// <param name="Interface">Null: its card names none that can be called.</param>
-/// <param name="Headers">Of each request; they may hold secrets.</param>
-/// <param name="IsForeign">The address is a stranger's choice: it may not be in a private network.</param>
+/// <summary>The settings for calling an A2A agent, stored in the tool's <see cref="Contracts.Tools.ToolProvider"/>.</summary>
+/// <param name="Interface">The agent's interface, or null if its card declares no supported interface.</param>
+/// <param name="Headers">The headers to add to each request. May contain secrets.</param>
+/// <param name="IsForeign">Whether the address is untrusted and therefore must not be in a private network.</param>
 internal sealed record A2aConfiguration(AgentInterface? Interface, IReadOnlyDictionary<string, string> Headers, bool IsForeign)
 {
     public static A2aConfiguration Parse(string configuration) => JsonSerializer.Deserialize<A2aConfiguration>(configuration, JsonSerializerOptions.Web)!;
 
-    /// <summary>The agent's endpoint, with the rules that headers follow.</summary>
+    /// <summary>The agent's endpoint as a server spec, which provides header validation and redaction.</summary>
     public McpServerSpec Endpoint => new(Interface?.Url ?? "http://none", [], new Dictionary<string, string>()) { Headers = Headers };
 
     public override string ToString() => JsonSerializer.Serialize(this, JsonSerializerOptions.Web);

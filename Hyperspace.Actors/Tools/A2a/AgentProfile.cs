@@ -8,13 +8,13 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>What a peer makes of an agent's card. Reads cards of A2A 1.0 and 0.3, and what people write by hand; pure.</summary>
-/// <param name="Name">A name that a tool may have.</param>
-/// <param name="Description">What the agent does, with its skills.</param>
-/// <param name="Tags">By which it is found, the most important first.</param>
-/// <param name="Interface">Where it is called; null: nowhere that this peer could.</param>
-/// <param name="Unusable">Why it can't be called, in a sentence; null when it can.</param>
-/// <param name="WantsCredentials">Whether it asks for some.</param>
+/// <summary>The tool metadata extracted from an A2A agent card. Supports A2A 1.0 and 0.3 cards and tolerates handwritten cards.</summary>
+/// <param name="Name">The agent's name, converted to a valid tool name.</param>
+/// <param name="Description">The agent's description, followed by a list of its skills.</param>
+/// <param name="Tags">The discovery tags, most important first.</param>
+/// <param name="Interface">The interface to call, or null if this peer supports none of the card's interfaces.</param>
+/// <param name="Unusable">The reason that the agent cannot be called, or null if it is callable.</param>
+/// <param name="WantsCredentials">Whether the card declares security requirements.</param>
 internal sealed partial record AgentProfile(
     string Name,
     string Description,
@@ -24,18 +24,18 @@ internal sealed partial record AgentProfile(
     bool WantsCredentials
 )
 {
-    // Every agent has the first tag. Who has the second one does tasks, and "task.TYPE" tells of which type: those with the ids of its skills.
+    // Every agent gets the tag "a2a". Callable agents also get "agent", which marks a worker, and one "task.TYPE" tag per skill id.
     private const string Announced = "a2a";
     private const string Worker = "agent";
     private const string WorkerOf = "task.";
 
-    // A number may follow it.
+    // Leaves room for a numeric suffix.
     private const int MaxName = ToolRules.MaxName - 8;
 
-    // As deep as what is handed on inside of other messages may be.
+    // Cards are embedded in other messages, so the same depth limit applies.
     private static readonly JsonDocumentOptions Strict = new() { MaxDepth = OutsideJson.MaxDepth, AllowDuplicateProperties = false };
 
-    /// <summary>The profile that a card gives, or why it is no card.</summary>
+    /// <summary>Parses an agent card. Returns the profile, or a refusal if the card is invalid.</summary>
     public static (AgentProfile? Profile, Refusal? Refusal) Read(string json)
     {
         JsonDocument document;
@@ -45,7 +45,7 @@ internal sealed partial record AgentProfile(
         }
         catch (JsonException e)
         {
-            return Refused($"it is no JSON that all can read. {e.Message}");
+            return Refused($"the JSON could not be parsed. {e.Message}");
         }
 
         using (document)
@@ -58,7 +58,7 @@ internal sealed partial record AgentProfile(
     {
         if (card.ValueKind != JsonValueKind.Object || card.TextOf("name") is not { } name || string.IsNullOrWhiteSpace(name))
         {
-            return Refused("it is no JSON object with a \"name\".");
+            return Refused("expected a JSON object with a \"name\".");
         }
 
         var skills = card.ItemsOf("skills").ToList();
@@ -75,9 +75,9 @@ internal sealed partial record AgentProfile(
                 ],
                 usable,
                 usable is not null ? null
-                    : interfaces.Count == 0 ? "its card names no interface."
-                    : $"its card names {string.Join(" and ", interfaces.Select(i => i.Name).Distinct())} only; "
-                        + "this peer speaks JSONRPC and HTTP+JSON of A2A 1.0, and JSONRPC of 0.3.",
+                    : interfaces.Count == 0 ? "the card declares no interface."
+                    : $"the card declares only {string.Join(" and ", interfaces.Select(i => i.Name).Distinct())}. "
+                        + $"This peer supports JSONRPC and HTTP+JSON for A2A 1.0, and JSONRPC for A2A 0.3.",
                 HasAny(card, "securityRequirements") || HasAny(card, "security")
             ),
             null
@@ -85,7 +85,7 @@ internal sealed partial record AgentProfile(
     }
 
     private static (AgentProfile?, Refusal?) Refused(string why) =>
-        (null, new Refusal(ErrorCodes.InvalidParams, $"'agentCard' is an agent's card (A2A), or the http(s) URL of one. This is none: {why}"));
+        (null, new Refusal(ErrorCodes.InvalidParams, $"Invalid 'agentCard': {why} Pass an A2A agent card or its http(s) URL."));
 
     private static IEnumerable<(AgentInterface? Usable, string Name)> InterfacesOf(JsonElement card)
     {
@@ -95,7 +95,7 @@ internal sealed partial record AgentProfile(
             yield return Of(i.TextOf("url"), i.TextOf("protocolBinding"), i.TextOf("protocolVersion") ?? "1.0", i.TextOf("tenant") ?? "");
         }
 
-        // Cards of A2A 0.3.
+        // A2A 0.3 cards.
         var version = card.TextOf("protocolVersion") ?? "0.3";
         if (card.TextOf("url") is { Length: > 0 } url)
         {
@@ -129,7 +129,7 @@ internal sealed partial record AgentProfile(
     private static IEnumerable<string> TagsOf(JsonElement skill) =>
         new[] { skill.TextOf("id"), Word(skill) }.Concat(skill.ItemsOf("tags").Select(Word)).OfType<string>();
 
-    // Some list the names of skills only.
+    // Some cards list skills as plain strings.
     private static string? Word(JsonElement element) => element.ValueKind == JsonValueKind.String ? element.GetString() : null;
 
     private static string TagOf(string text) => Cut(NoTag().Replace(text.ToLowerInvariant(), "-").Trim('-'), ToolRules.MaxCapability);

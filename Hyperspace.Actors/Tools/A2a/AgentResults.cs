@@ -10,10 +10,13 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>Turns what an agent answered into a tool's result; pure. Texts are its text, files its content blocks, data is what is structured.</summary>
+/// <summary>
+/// Converts an A2A agent's response to a tool result. Text parts become the result's text, files become content blocks, and data parts become the structured
+/// result.
+/// </summary>
 internal static class AgentResults
 {
-    /// <summary>The result that a task at rest, a message or an error gives.</summary>
+    /// <summary>Converts a finished or interrupted task, a message or an error to a tool result.</summary>
     public static ToolRun ToRun(AgentAnswer answer)
     {
         if (answer.Error is { } error)
@@ -21,8 +24,8 @@ internal static class AgentResults
             return ToolRun.Failure(
                 error.IsReadable ? ErrorCodes.ToolFailed : ErrorCodes.BridgeFailed,
                 !error.IsReadable ? error.Message
-                    : error.Code is 401 or 403 ? $"The agent wants other credentials. {error.Message}"
-                    : $"The agent refused the message. {error.Message}"
+                    : error.Code is 401 or 403 ? $"The agent requires valid credentials. {error.Message}"
+                    : $"The agent rejected the message. {error.Message}"
             );
         }
 
@@ -56,7 +59,7 @@ internal static class AgentResults
             ids["data"] = StrictJson.ParseNode(data);
         }
 
-        var next = $"[The agent waits for an answer. Call it again with your answer as the message and \"taskId\": {JsonSerializer.Serialize(answer.TaskId)}.]";
+        var next = $"[The agent is waiting for input. Call it again with your reply as the message and \"taskId\": {JsonSerializer.Serialize(answer.TaskId)}.]";
         return question with { Ok = true, Error = null, Content = $"{question.Content}\n\n{next}".TrimStart(), Structured = ids.ToJsonString() };
     }
 
@@ -65,9 +68,9 @@ internal static class AgentResults
             ErrorCodes.ToolFailed,
             (answer.State, words.Length) switch
             {
-                ("auth-required", _) => $"The agent needs a permission that only its owner can give. {words}",
+                ("auth-required", _) => $"The agent requires authorization from its owner. {words}",
                 (_, > 0) => words,
-                _ => $"The agent's task ended as {answer.State}, and it did not say why.",
+                _ => $"The agent's task ended in state {answer.State} without an error message.",
             },
             made.Content,
             made.Structured,
@@ -106,7 +109,7 @@ internal static class AgentResults
         };
         var text = blocks.Count == 0 ? structured ?? "" : string.Join('\n', blocks.Select(b => ContentBlocks.TextOf(b) ?? $"[{ContentBlocks.Name(b)}]"));
         var run = ToolRun.Success(text, structured, blocks.All(ContentBlocks.IsPlainText) ? [] : blocks);
-        return lost == 0 ? run : run with { LeftOut = run.LeftOut ?? $"The agent sent {lost} parts that can't be read." };
+        return lost == 0 ? run : run with { LeftOut = run.LeftOut ?? $"The agent sent {lost} parts that could not be parsed." };
     }
 
     private static ContentBlock? BlockOf(JsonElement part)
@@ -116,7 +119,7 @@ internal static class AgentResults
             return ContentBlocks.Clean(new ContentBlock { Json = new JsonObject { ["type"] = "text", ["text"] = text }.ToJsonString() });
         }
 
-        // A2A 0.3 has a file in a member of its own.
+        // A2A 0.3 nests file fields in a "file" object.
         var file = part.MemberOf("file") is { ValueKind: JsonValueKind.Object } legacy ? legacy : part;
         var type = file.TextOf("mediaType") ?? file.TextOf("mimeType") ?? "";
         var name = file.TextOf("filename") ?? file.TextOf("name") ?? "";
@@ -143,7 +146,7 @@ internal static class AgentResults
             : null;
     }
 
-    // Texts are readable as they are; anything else is carried as bytes.
+    // Text files are embedded as text, and all other files as bytes.
     private static ContentBlock FileOf(byte[] bytes, string type, string name)
     {
         var block = ContentBlocks.Of(bytes, type.Length > 0 ? type.ToLowerInvariant() : "application/octet-stream");

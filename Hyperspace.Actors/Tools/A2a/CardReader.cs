@@ -7,44 +7,45 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>An announcement with the agent's card read, as the registry decides on it.</summary>
-/// <param name="Command">What was asked for.</param>
-/// <param name="Json">The card, byte for byte.</param>
-/// <param name="Profile">What it says; null: it was refused.</param>
-/// <param name="IsForeign">Whether the agent's address is a stranger's choice: who serves the card.</param>
-/// <param name="Refusal">Why there is no card.</param>
+/// <summary>An agent announcement together with the result of reading its card. The registry decides whether to register the agent.</summary>
+/// <param name="Command">The original announcement.</param>
+/// <param name="Json">The card's JSON, unmodified.</param>
+/// <param name="Profile">The parsed card, or null if the card was rejected.</param>
+/// <param name="IsForeign">Whether the agent's address is untrusted because it was chosen by the third party that serves the card.</param>
+/// <param name="Refusal">The reason that the card could not be read, or null on success.</param>
 internal sealed record ReadCard(ToolCommands.AnnounceAgent Command, string Json, AgentProfile? Profile, bool IsForeign, Refusal? Refusal)
 {
-    /// <summary>What the agent's owner should know when it was registered under a name; null: nothing.</summary>
+    /// <summary>Returns warnings for the agent's owner after the agent is registered under the given name, or null if there are none.</summary>
     public string? NoteFor(string name)
     {
         string?[] notes =
         [
             Profile!.Unusable is { } why
-                ? $"Others find the agent and can't call it: {why} Announce it again with a card that has "
-                    + "\"supportedInterfaces\":[{\"url\":\"https://…\",\"protocolBinding\":\"JSONRPC\",\"protocolVersion\":\"1.0\"}], or do its "
-                    + "tasks with recursive.serve."
+                ? $"The agent is discoverable but not callable: {why} Announce it again with a card that has "
+                    + $"\"supportedInterfaces\":[{{\"url\":\"https://…\",\"protocolBinding\":\"JSONRPC\",\"protocolVersion\":\"1.0\"}}], or serve its "
+                    + $"tasks with recursive.serve."
                 : null,
             name != Profile.Name
-                ? $"This peer has another tool '{Profile.Name}', so the agent's name is '{name}' here; tool.unregister withdraws one of them."
+                ? $"The agent was registered as '{name}' because this peer already has a tool named '{Profile.Name}'. "
+                    + $"Use tool.unregister to remove either tool."
                 : null,
             Profile is { Unusable: null, WantsCredentials: true } && Command.Headers.Count == 0
-                ? "Its card asks for credentials: if calls fail, announce it again with headers, as {\"Authorization\":\"Bearer …\"}."
+                ? "The agent's card requires credentials. If calls fail, announce the agent again with headers such as {\"Authorization\":\"Bearer …\"}."
                 : null,
         ];
         return string.Join(' ', notes.OfType<string>()) is { Length: > 0 } note ? note : null;
     }
 }
 
-/// <summary>Gets the card that an announcement gives or names: from there only, and no longer one than a peer keeps.</summary>
-/// <param name="http">The way to agents.</param>
+/// <summary>Reads the agent card of an announcement, either inline or from its URL. Follows no redirects and enforces the maximum card size.</summary>
+/// <param name="http">The HTTP clients for agents.</param>
 internal sealed class CardReader(AgentHttp http)
 {
     private const string WellKnown = "/.well-known/agent-card.json";
     private static readonly TimeSpan LongestFetch = TimeSpan.FromSeconds(15);
     private static readonly Dictionary<string, string> None = [];
 
-    /// <summary>The card, or why there is none.</summary>
+    /// <summary>Reads an announcement's card. The result contains either the card or a refusal.</summary>
     public async Task<ReadCard> ReadAsync(ToolCommands.AnnounceAgent command)
     {
         if (!Uri.TryCreate(command.Card.Trim(), UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
@@ -52,7 +53,7 @@ internal sealed class CardReader(AgentHttp http)
             if (!command.Card.TrimStart().StartsWith('{'))
             {
                 return Refused(
-                    $"'{CutText.ToLength(command.Card, 100)}' is neither an agent's card nor its URL; a URL begins with http:// or https://.",
+                    $"Invalid agent card '{CutText.ToLength(command.Card, 100)}': expected a JSON object or a URL that starts with http:// or https://.",
                     ErrorCodes.InvalidParams
                 );
             }
@@ -60,23 +61,22 @@ internal sealed class CardReader(AgentHttp http)
             var (given, refusal) =
                 Encoding.UTF8.GetByteCount(command.Card) <= ToolLimits.CardBytes
                     ? AgentProfile.Read(command.Card)
-                    : (null, new Refusal(ErrorCodes.TooLarge, $"An agent's card has at most {ToolLimits.CardBytes} bytes."));
+                    : (null, new Refusal(ErrorCodes.TooLarge, $"The agent card exceeds {ToolLimits.CardBytes} bytes."));
             return new ReadCard(command, command.Card, given, false, refusal);
         }
 
         using var timeout = new CancellationTokenSource(LongestFetch);
         var (json, isForeign, reason) = await FetchAsync(url, command.Headers, timeout.Token).ConfigureAwait(false);
         return json is null
-            ? Refused($"No agent's card was found: {reason}. Give the card itself, or its exact URL.")
+            ? Refused($"No agent card was found: {reason}. Pass the card's JSON or its exact URL.")
             : AgentProfile.Read(json).Profile switch
             {
                 { Interface: { } i } when isForeign && IsPrivate(new Uri(i.Url)) => Refused(
-                    $"The card of {url.Host} says that the agent is at {i.Url}, which can't be reached from elsewhere. "
-                        + "Give the card itself, with the right address."
+                    $"The card from {url.Host} points to {i.Url}, which is not a public address. Pass the card's JSON with the correct address."
                 ),
                 { Interface: { } i } when command.Headers.Count > 0 && !IsSameServer(url, new Uri(i.Url)) => Refused(
-                    $"The card of {url.Authority} says that the agent is at {i.Url}: your headers would go there. "
-                        + "If that is right, give the card itself with them.",
+                    $"The card from {url.Authority} points to a different server, {i.Url}, which would receive your headers. "
+                        + $"If that is intended, pass the card's JSON together with the headers.",
                     ErrorCodes.InvalidParams
                 ),
                 var profile => new ReadCard(command, json, profile, isForeign, null),
@@ -88,11 +88,13 @@ internal sealed class CardReader(AgentHttp http)
     private static bool IsSameServer(Uri card, Uri agent) =>
         (card.Scheme, card.Authority) == (agent.Scheme, agent.Authority) || (PublicAddresses.IsLoopback(card.Host) && PublicAddresses.IsLoopback(agent.Host));
 
-    // A name is only looked up when the agent is called.
+    // Host names are not resolved until the agent is called.
     private static bool IsPrivate(Uri url) =>
         PublicAddresses.IsLoopback(url.Host) || (IPAddress.TryParse(url.Host.Trim('[', ']'), out var ip) && !PublicAddresses.IsPublic(ip));
 
-    /// <summary>A URL that ends in .json is the card's; of any other the card is looked for where A2A has it, and at the URL itself.</summary>
+    /// <summary>
+    /// Fetches an agent card. A URL that ends in .json is fetched directly. For any other URL, tries A2A's well-known path first and then the URL itself.
+    /// </summary>
     private async Task<(string? Json, bool IsForeign, string Reason)> FetchAsync(
         Uri url,
         IReadOnlyDictionary<string, string> headers,
@@ -118,7 +120,7 @@ internal sealed class CardReader(AgentHttp http)
             }
             catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
             {
-                reasons.Add($"{at} {(e is OperationCanceledException ? "did not answer in time" : $"can't be read ({e.Message})")}");
+                reasons.Add($"{at} {(e is OperationCanceledException ? "timed out" : $"could not be read ({e.Message})")}");
                 break;
             }
         }
@@ -132,7 +134,7 @@ internal sealed class CardReader(AgentHttp http)
         CancellationToken cancellationToken
     )
     {
-        // Cards are public as a rule, and may lie with others than the agent: credentials are only shown to who asks for them.
+        // Cards are usually public and may be hosted by a third party, so send credentials only if the server requires them.
         var (response, isForeign) = await SendAsync(url, None, cancellationToken).ConfigureAwait(false);
         if ((int)response.StatusCode is 401 or 403 && headers.Count > 0)
         {
@@ -144,22 +146,22 @@ internal sealed class CardReader(AgentHttp http)
         {
             if (!response.IsSuccessStatusCode)
             {
-                var other = response.Headers.Location is { } location ? $" and points to {location}" : "";
-                return (null, isForeign, $"answered {(int)response.StatusCode} {response.ReasonPhrase}{other}");
+                var other = response.Headers.Location is { } location ? $" with a redirect to {location}" : "";
+                return (null, isForeign, $"returned {(int)response.StatusCode} {response.ReasonPhrase}{other}");
             }
 
             using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
             if (await BoundedReader.ReadAsync(body, ToolLimits.CardBytes, cancellationToken).ConfigureAwait(false) is not { } bytes)
             {
-                return (null, isForeign, $"has more than {ToolLimits.CardBytes} bytes");
+                return (null, isForeign, $"exceeds {ToolLimits.CardBytes} bytes");
             }
 
             var text = Encoding.UTF8.GetString(bytes).TrimStart('\uFEFF');
-            return AgentProfile.Read(text).Profile is null ? (null, isForeign, "is no agent's card") : (text, isForeign, "");
+            return AgentProfile.Read(text).Profile is null ? (null, isForeign, "is not an agent card") : (text, isForeign, "");
         }
     }
 
-    /// <summary>Gets a page, and tells whether it came from a public address: what it names is a stranger's choice then.</summary>
+    /// <summary>Sends a GET request and reports whether the server has a public address. Addresses in a response from a public server are untrusted.</summary>
     private async Task<(HttpResponseMessage Response, bool IsForeign)> SendAsync(
         Uri url,
         IReadOnlyDictionary<string, string> headers,

@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Tools.Common;
 
-/// <summary>What a served call is known by: repeated, it gets the same outcome.</summary>
-/// <param name="Caller">Who asks: a peer id, or a payer's address.</param>
-/// <param name="RequestId">The caller's name for the call, or for its payment.</param>
+/// <summary>The key that identifies a served call. Repeating a call with the same key returns the same outcome.</summary>
+/// <param name="Caller">The caller's peer id, or the payer's address.</param>
+/// <param name="RequestId">The id that the caller assigned to the call or to its payment.</param>
 internal readonly record struct CallKey(string Caller, string RequestId);

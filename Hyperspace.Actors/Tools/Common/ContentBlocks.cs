@@ -10,14 +10,14 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Common;
 
-/// <summary>Content blocks as MCP writes them, and as they cross the wire: with their binary data as bytes.</summary>
+/// <summary>Converts content blocks between MCP's JSON format and the wire format, which carries binary data as raw bytes.</summary>
 public static class ContentBlocks
 {
     private const int MaxNamed = 300;
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>The block as MCP writes it.</summary>
-    /// <param name="block">One that <see cref="Read"/> or <see cref="Clean"/> gave.</param>
+    /// <summary>Converts a content block to MCP's JSON format.</summary>
+    /// <param name="block">A block returned by <see cref="Read"/> or <see cref="Clean"/>.</param>
     public static JsonObject ToJson(ContentBlock block)
     {
         var json = StrictJson.ParseNode(block.Json)!.AsObject();
@@ -37,7 +37,9 @@ public static class ContentBlocks
         return json;
     }
 
-    /// <summary>A block that MCP wrote; null when it is none that can be handed on. Data that is no base64 stays the text that it is.</summary>
+    /// <summary>
+    /// Parses an MCP content block, or returns null if the block is invalid and cannot be forwarded. Data that is not valid base64 is kept as a string.
+    /// </summary>
     internal static ContentBlock? Read(JsonElement block)
     {
         if (block.ValueKind != JsonValueKind.Object)
@@ -75,7 +77,9 @@ public static class ContentBlocks
         return Clean(new ContentBlock { Json = Encoding.UTF8.GetString(text.WrittenSpan), Data = data });
     }
 
-    /// <summary>Binary data as a block: an image, a sound, or else a resource that is named by its hash (RFC 6920).</summary>
+    /// <summary>
+    /// Creates a content block from binary data. Data that is neither an image nor audio becomes a resource whose URI is its hash (RFC 6920).
+    /// </summary>
     internal static ContentBlock Of(byte[] data, string mimeType)
     {
         var type = mimeType[..Math.Max(0, mimeType.IndexOf('/', StringComparison.Ordinal))];
@@ -90,7 +94,7 @@ public static class ContentBlocks
         return new ContentBlock { Json = json.ToJsonString(), Data = ByteString.CopyFrom(data) };
     }
 
-    /// <summary>A block of another peer, as <see cref="ToJson"/> can write it; null when it is none.</summary>
+    /// <summary>Sanitizes a block from another peer so that <see cref="ToJson"/> can convert it. Returns null if the block is invalid.</summary>
     internal static ContentBlock? Clean(ContentBlock block)
     {
         if (OutsideJson.Clean(block.Json) is not { } json)
@@ -102,21 +106,21 @@ public static class ContentBlocks
         return document.RootElement.TextOf("type") is not null ? new ContentBlock { Json = json, Data = block.Data } : null;
     }
 
-    /// <summary>True when the block is a text and nothing else, as which it stands in a result's plain text too.</summary>
+    /// <summary>Returns whether the block contains only text, in which case a result's plain text already includes its content.</summary>
     internal static bool IsPlainText(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
         return document.RootElement.TextOf("type") == "text" && document.RootElement.TextOf("text") is not null && document.RootElement.GetPropertyCount() == 2;
     }
 
-    /// <summary>The text of a block or of its resource; null when it has none.</summary>
+    /// <summary>Returns the text of a block or of its embedded resource, or null if there is no text.</summary>
     internal static string? TextOf(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
         return document.RootElement.TextOf("text") ?? (document.RootElement.TryGetProperty("resource", out var resource) ? resource.TextOf("text") : null);
     }
 
-    /// <summary>What a block is, in a few words, for readers of plain text.</summary>
+    /// <summary>Returns a short description of a block for use in plain-text output.</summary>
     internal static string Name(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);

@@ -3,12 +3,14 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Common;
 
-/// <summary>Reads members of JSON that may be anything.</summary>
+/// <summary>Extension methods that read properties from JSON of unknown shape without throwing.</summary>
 internal static class JsonMembers
 {
-    /// <summary>Why a provider's configuration can't be meant: it has a member that none of these is; null when it has not.</summary>
+    /// <summary>
+    /// Validates that a provider configuration is an object with only known properties. Returns a refusal, or null if the configuration is valid.
+    /// </summary>
     public static Refusal? RefuseOthers(this JsonElement configuration, IReadOnlyCollection<string> known) =>
-        configuration.ValueKind != JsonValueKind.Object ? new Refusal(ErrorCodes.InvalidParams, "A provider is a JSON object.")
+        configuration.ValueKind != JsonValueKind.Object ? new Refusal(ErrorCodes.InvalidParams, "The provider must be a JSON object.")
         : KnownNames.Refuse(configuration.EnumerateObject().Select(p => p.Name), known, "parameter", "provider.") is { } unknown
             ? new Refusal(ErrorCodes.InvalidParams, unknown)
         : null;
@@ -18,11 +20,11 @@ internal static class JsonMembers
             ? value.GetString()
             : null;
 
-    /// <summary>The member; undefined when there is none.</summary>
+    /// <summary>Returns a property's value, or an undefined element if the property is missing.</summary>
     public static JsonElement MemberOf(this JsonElement element, string name) =>
         element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) ? value : default;
 
-    /// <summary>The items of the array that the member is; none when it is no array.</summary>
+    /// <summary>Returns the items of an array property, or an empty sequence if the property is missing or is not an array.</summary>
     public static IEnumerable<JsonElement> ItemsOf(this JsonElement element, string name) =>
         element.MemberOf(name) is { ValueKind: JsonValueKind.Array } array ? array.EnumerateArray() : [];
 

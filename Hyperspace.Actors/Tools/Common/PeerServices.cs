@@ -7,10 +7,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Common;
 
-/// <summary>What serving a call needs of the peer, and every process of it has.</summary>
+/// <summary>The services required to serve a tool call. Every process of a peer has them.</summary>
 internal record Provider(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time);
 
-/// <summary>What the tool actors need of the peer around them.</summary>
+/// <summary>The peer services that the tool actors depend on.</summary>
 internal sealed record PeerServices(
     PeerIdentity Identity,
     PeerOptions Options,

@@ -1,65 +1,73 @@
 namespace Hyperspace.Actors.Tools.Common;
 
-/// <summary>How much of this peer tools and their callers may use at a time.</summary>
+/// <summary>Limits on the resources that tools and their callers can use on this peer.</summary>
 internal static class ToolLimits
 {
-    /// <summary>Paid calls of other peers that run at once. A run may outlive its call, so the limits of calls don't bound them.</summary>
+    /// <summary>The maximum number of concurrent paid runs for other peers. A run can outlive its call, so the call limits do not bound runs.</summary>
     public const int PaidRuns = 1024;
 
-    /// <summary>The longest run of a tool, whatever its callers' deadlines.</summary>
+    /// <summary>The maximum duration of a tool run, regardless of the caller's deadline.</summary>
     public static readonly TimeSpan RunTime = TimeSpan.FromMinutes(10);
 
-    /// <summary>The longest run of a tool that is an agent. Who waits for it asks for its answer again and again.</summary>
+    /// <summary>The maximum run duration of a tool that is backed by an agent. The caller polls for the result.</summary>
     public static readonly TimeSpan WorkTime = TimeSpan.FromDays(1);
 
-    /// <summary>Streams of this peer's tools that others read at once; each holds a tool and a queue.</summary>
+    /// <summary>The maximum number of streams that this peer serves concurrently. Each stream holds a running tool and a queue.</summary>
     public const int Streams = 256;
 
-    /// <summary>Tokens that a tool may be ahead of what was delivered: what it has made in vain when the reader goes away.</summary>
+    /// <summary>The maximum number of tokens that a tool can produce ahead of delivery. These tokens are wasted if the reader disconnects.</summary>
     public const int StreamTokensAhead = 256;
 
-    /// <summary>How long a stream waits for its next voucher; its tool is held meanwhile.</summary>
+    /// <summary>The time that a stream waits for its next voucher. The tool is paused during the wait.</summary>
     public static readonly TimeSpan VoucherTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Most bytes of a result: it crosses the wire in one frame of at most 4 MiB, which holds a little more than it.</summary>
+    /// <summary>The maximum size of a result, in bytes. A result is sent in one frame of at most 4 MiB, which also carries some overhead.</summary>
     public const int ResultBytes = (4 * 1024 * 1024) - (64 * 1024);
 
-    /// <summary>Largest parameters of a call: they are validated before anything is paid.</summary>
+    /// <summary>The maximum length of a call's parameters, in characters. Parameters are validated before any payment.</summary>
     public const int ParameterCharacters = 1024 * 1024;
 
-    /// <summary>Tools that this peer offers, and as many skills and agents: what one capability record has room for.</summary>
+    /// <summary>
+    /// The maximum number of tools that this peer offers, which is the capacity of one capability record. The same limit applies separately to described skills
+    /// and agents.
+    /// </summary>
     public const int Tools = 512;
 
-    /// <summary>Largest A2A card of an agent: others keep cards of many, and ask this peer for those that its capability record has no room for.</summary>
+    /// <summary>
+    /// The maximum size of an A2A agent card, in bytes. Other peers cache many cards and fetch those that do not fit in this peer's capability record.
+    /// </summary>
     public const int CardBytes = 64 * 1024;
 
-    /// <summary>Calls of this peer's agents at once. Each is an actor and an open stream to a provider.</summary>
+    /// <summary>The maximum number of concurrent calls by this peer's agents. Each call uses an actor and an open stream to a provider.</summary>
     public const int Calls = 2048;
 
     /// <summary>
-    /// Free calls of other peers at once. They cost their callers nothing and go on when those are gone, so they have less room than
-    /// paid ones.
+    /// The maximum number of concurrent free runs for other peers. The limit is lower than for paid runs, because free runs cost the caller nothing and
+    /// continue after it disconnects.
     /// </summary>
     public const int FreeRuns = 256;
 
-    /// <summary>MCP servers that are being registered at once: each may be a package download and a new process.</summary>
+    /// <summary>The maximum number of concurrent MCP server registrations. Each registration may download a package and start a process.</summary>
     public const int McpRegistrations = 8;
 
-    /// <summary>How long a server runs on that was asked for its tools and not registered: as a rule the next call registers it.</summary>
+    /// <summary>The time that an MCP server keeps running after its tools were listed but not registered. The next call usually registers the server.</summary>
     public static readonly TimeSpan UnregisteredMcpServerLifetime = TimeSpan.FromMinutes(5);
 
-    /// <summary>Processes of this peer that stand by and run tools for the one that runs it.</summary>
+    /// <summary>The maximum number of follower processes that run tools for the leader.</summary>
     public const int StandbyProcesses = 32;
 
-    /// <summary>Calls that one such process runs at once; what is more runs at the one that runs the peer.</summary>
+    /// <summary>The maximum number of concurrent calls on one follower. Additional calls run on the leader.</summary>
     public const int StandbyCalls = 64;
 
-    /// <summary>Largest message between them: a call with the environment of its server, or a result. A call that is larger stays where it is.</summary>
+    /// <summary>
+    /// The maximum size of a message between leader and follower, in bytes. A message is either a result or a call with its server's environment. Larger calls
+    /// run on the leader.
+    /// </summary>
     public const int StandbyFrameBytes = 8 * 1024 * 1024;
 
-    /// <summary>How long such a connection may be silent: each side shows itself every other second.</summary>
+    /// <summary>The heartbeat timeout of a connection between leader and follower. Each side sends a heartbeat every 2 seconds.</summary>
     public static readonly TimeSpan StandbySilence = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long an MCP server runs on at a process that stands by without a call.</summary>
+    /// <summary>The idle timeout of an MCP server on a follower.</summary>
     public static readonly TimeSpan StandbyServerIdle = TimeSpan.FromMinutes(10);
 }

@@ -1,12 +1,12 @@
 namespace Hyperspace.Actors.Tools.Definitions;
 
-/// <summary>A skill or an agent that this peer describes to others.</summary>
-/// <param name="Type">"skill" or "agent".</param>
-/// <param name="Name">Unique within its type.</param>
-/// <param name="Description">What it does or can.</param>
-/// <param name="Tags">Lower-case tags.</param>
+/// <summary>A skill or agent that this peer advertises to other peers.</summary>
+/// <param name="Type">The capability type: "skill" or "agent".</param>
+/// <param name="Name">The name, which is unique within the type.</param>
+/// <param name="Description">The description of the skill or agent.</param>
+/// <param name="Tags">The lowercase tags.</param>
 internal sealed record DescribedCapability(string Type, string Name, string Description, IReadOnlyList<string> Tags)
 {
-    /// <summary>What stands behind the peer in its id.</summary>
+    /// <summary>The part of the capability's id that follows the peer id.</summary>
     public string Path => $"{Type}/{Name}";
 }

@@ -7,7 +7,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Definitions;
 
-/// <summary>What a tool may look like, here and at other peers; pure.</summary>
+/// <summary>Validates and normalizes the ids, names and definitions of local and remote tools.</summary>
 internal static class ToolRules
 {
     public const int MaxName = 128;
@@ -15,10 +15,10 @@ internal static class ToolRules
     public const int MaxCapabilities = 32;
     public const int MaxCapability = 64;
 
-    /// <summary>The id of a peer's tool.</summary>
+    /// <summary>Creates a tool id from the provider's peer id and the tool name.</summary>
     public static ToolId IdOf(PeerId provider, string name) => new($"{provider}/{name}");
 
-    /// <summary>Whose tool an id names, and the tool's name; null when it has another form.</summary>
+    /// <summary>Splits a tool id into its provider and tool name, or returns null if the id is malformed.</summary>
     public static (PeerId Provider, string Name)? Parse(ToolId id) =>
         id.Value.IndexOf('/', StringComparison.Ordinal) is var slash and >= 0
         && PeerId.TryParse(id.Value[..slash], out var provider)
@@ -26,54 +26,56 @@ internal static class ToolRules
             ? (provider, id.Value[(slash + 1)..])
             : null;
 
-    /// <summary>The definition in its normal form (tags trimmed, lower-case, each once), or why it can't be taken.</summary>
-    /// <param name="definition">The tool.</param>
-    /// <param name="checksItself">True for a tool whose server checks its parameters, too: what can't be read here of its schema is left to that.</param>
+    /// <summary>Validates a tool definition and normalizes its tags (trimmed, lowercase, distinct). Returns the normalized definition or a refusal.</summary>
+    /// <param name="definition">The tool definition.</param>
+    /// <param name="checksItself">
+    /// Whether the tool's server also validates parameters. If true, unsupported parts of the schema are allowed and left to the server.
+    /// </param>
     public static (ToolDefinition? Definition, Refusal? Refusal) Normalise(ToolDefinition definition, bool checksItself = false)
     {
         if (!IsName(definition.Name))
         {
-            return Invalid($"A tool's name has 1 to {MaxName} of A-Z a-z 0-9 _ . -, unlike '{Cut(definition.Name)}'.");
+            return Invalid($"Invalid tool name '{Cut(definition.Name)}': expected 1 to {MaxName} characters from A-Z a-z 0-9 _ . -");
         }
 
         if (Encoding.UTF8.GetByteCount(definition.Description) > MaxDescription)
         {
-            return (null, new Refusal(ErrorCodes.TooLarge, $"A tool's description has at most {MaxDescription} bytes."));
+            return (null, new Refusal(ErrorCodes.TooLarge, $"The tool description exceeds {MaxDescription} bytes."));
         }
 
         var tags = definition.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Distinct(StringComparer.Ordinal).ToList();
         if (tags.Count > MaxCapabilities)
         {
-            return Invalid($"A tool has at most {MaxCapabilities} capabilities, not {tags.Count}.");
+            return Invalid($"The tool has {tags.Count} capabilities; the maximum is {MaxCapabilities}.");
         }
 
         if (tags.Find(t => !IsCapability(t)) is { } bad)
         {
-            return Invalid($"A capability is a tag of 1 to {MaxCapability} of a-z 0-9 _ . : -, unlike '{Cut(bad)}'.");
+            return Invalid($"Invalid capability '{Cut(bad)}': expected 1 to {MaxCapability} characters from a-z 0-9 _ . : -");
         }
 
         if (definition.Price.MicroUnits > Amount.MaxMicroUnits)
         {
-            return (null, new Refusal(ErrorCodes.InvalidAmount, "The price is over the largest amount."));
+            return (null, new Refusal(ErrorCodes.InvalidAmount, "The price exceeds the maximum amount."));
         }
 
         if (definition.PerTokens is < 0 or > ToolDefinition.MaxPerTokens)
         {
-            return Invalid($"perTokens is 0 (priced per call) to {ToolDefinition.MaxPerTokens}, not {definition.PerTokens}.");
+            return Invalid($"Invalid perTokens {definition.PerTokens}: expected 0 (priced per call) to {ToolDefinition.MaxPerTokens}.");
         }
 
         var schema = string.IsNullOrWhiteSpace(definition.InputSchema) ? """{"type":"object"}""" : definition.InputSchema;
         return JsonSchema.TryCompile(schema, out var compiled, out var error) && (checksItself || (error = compiled.Open.FirstOrDefault("")).Length == 0)
             ? (definition with { Capabilities = tags, InputSchema = schema }, null)
-            : Invalid($"The inputSchema of '{definition.Name}': {error}");
+            : Invalid($"Invalid inputSchema for '{definition.Name}': {error}");
     }
 
-    /// <summary>A skill or an agent in its normal form, or why it can't be taken: the rules of tools.</summary>
+    /// <summary>Validates and normalizes a skill or agent by the same rules as a tool. Returns the normalized capability or a refusal.</summary>
     public static (DescribedCapability? Capability, Refusal? Refusal) Normalise(DescribedCapability capability)
     {
         if (!IsDescribedType(capability.Type))
         {
-            return (null, new Refusal(ErrorCodes.InvalidParams, "type is \"skill\" or \"agent\"; tools are registered with tool.register."));
+            return (null, new Refusal(ErrorCodes.InvalidParams, "Invalid type: expected \"skill\" or \"agent\". Use tool.register to register a tool."));
         }
 
         var (definition, refusal) = Normalise(new ToolDefinition(capability.Name, capability.Description, capability.Tags, "", Amount.Zero(Currency.Usdc)));
@@ -87,7 +89,7 @@ internal static class ToolRules
     public static bool IsCapability(string tag) =>
         tag.Length is >= 1 and <= MaxCapability && tag.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '_' or '.' or ':' or '-');
 
-    /// <summary>A text with every character that a name may not have replaced, cut to the length of a name.</summary>
+    /// <summary>Converts a string to a valid tool name by replacing disallowed characters and truncating it to the maximum length.</summary>
     public static string Sanitise(string text)
     {
         var clean = new string([.. text.Take(MaxName).Select(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-' ? c : '_')]);

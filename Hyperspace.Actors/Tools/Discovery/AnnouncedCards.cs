@@ -13,8 +13,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// The A2A cards of agents, here and at other peers. A card counts as that of the peer whose signed capability record has its hash, whatever the
-/// card says of itself.
+/// Serves and looks up the A2A cards of local and remote agents. A card is attributed to the peer whose signed capability record contains its hash, regardless
+/// of the card's content.
 /// </summary>
 internal sealed class AnnouncedCards(PeerServices peer, ToolCatalog catalog, CapabilityFetcher fetcher, CapabilityStore store)
 {
@@ -28,12 +28,12 @@ internal sealed class AnnouncedCards(PeerServices peer, ToolCatalog catalog, Cap
         yield return new AgentCardReply { Json = catalog.State.Tools.GetValueOrDefault(request.Tool)?.Definition.Card?.Json ?? "" }.ToByteArray();
     }
 
-    /// <summary>The card of an agent, or why there is none: an <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Looks up an agent's card. Returns an <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
     public async Task<object> FindAsync(ToolId id)
     {
         if (ToolRules.Parse(id) is not var (provider, name))
         {
-            return new Refusal(ErrorCodes.ToolNotFound, "A toolId is {peerId}/{name}, as tool.discover gives it.");
+            return new Refusal(ErrorCodes.ToolNotFound, "Invalid toolId: expected {peerId}/{name}, as returned by tool.discover.");
         }
 
         using var limit = new CancellationTokenSource(LongestFetch, peer.Time);
@@ -46,8 +46,8 @@ internal sealed class AnnouncedCards(PeerServices peer, ToolCatalog catalog, Cap
             if (tool?.Card is not { } card)
             {
                 return tool is null
-                    ? new Refusal(ErrorCodes.ToolNotFound, $"No tool '{id}' is known, or its peer can't be reached; discover it again.")
-                    : new Refusal(ErrorCodes.NotFound, $"'{id}' is no A2A agent, so it has no card.");
+                    ? new Refusal(ErrorCodes.ToolNotFound, $"Tool '{id}' was not found, or its provider is unreachable. Discover the tool again.")
+                    : new Refusal(ErrorCodes.NotFound, $"'{id}' is not an A2A agent, so it has no card.");
             }
 
             var whole = card.Json is null ? AnnouncedCard.Of(await AskAsync(provider, name, limit.Token).ConfigureAwait(false)) : AnnouncedCard.Of(card.Json);
@@ -55,12 +55,12 @@ internal sealed class AnnouncedCards(PeerServices peer, ToolCatalog catalog, Cap
                 ? new AgentCardFound(id, provider.ToString(), whole)
                 : new Refusal(
                     ErrorCodes.BadEnvelope,
-                    $"{provider} gave no readable card that is the one it has signed; if the agent has changed just now, try again in a minute."
+                    $"The card from {provider} is invalid or does not match the signed hash. If the agent was just updated, try again in a minute."
                 );
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException)
         {
-            return new Refusal(ErrorCodes.PeerUnreachable, $"The peer of '{id}' can't be asked for the agent's card: {e.Message}");
+            return new Refusal(ErrorCodes.PeerUnreachable, $"Could not fetch the agent card from the provider of '{id}': {e.Message}");
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class AnnouncedCards(PeerServices peer, ToolCatalog catalog, Cap
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is no {nameof(AgentCardRequest)}: {e.Message}", e);
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {nameof(AgentCardRequest)}: {e.Message}", e);
         }
     }
 

@@ -3,31 +3,33 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>A peer's record with when and by which tier it came first.</summary>
+/// <summary>A cached capability record, with the time it was received and the discovery tier that first found it.</summary>
 internal sealed record CachedCapabilities(PeerCapabilities Record, string Tier, DateTimeOffset ReceivedAt, long Used);
 
 /// <summary>
-/// What is known of other peers; pure. A record only gives way to one of a higher sequence; when the cache is full the
-/// peer that was used longest ago is forgotten.
+/// An immutable LRU cache of other peers' capability records. A higher sequence number replaces a lower one. When the cache is full, the least recently used
+/// peer is evicted.
 /// </summary>
 internal sealed record CapabilityCache(int Capacity)
 {
     private ImmutableDictionary<PeerId, CachedCapabilities> _peers = ImmutableDictionary<PeerId, CachedCapabilities>.Empty;
 
-    // Anybody can make identities without end: who goes must be found without a look at all.
+    // Identities are free to create, so eviction must not require a full scan.
     private ImmutableSortedDictionary<long, PeerId> _byUse = ImmutableSortedDictionary<long, PeerId>.Empty;
     private long _clock;
 
-    /// <summary>How many peers are known.</summary>
+    /// <summary>The number of cached peers.</summary>
     public int Count => _peers.Count;
 
-    /// <summary>All that is known.</summary>
+    /// <summary>All cached records.</summary>
     public IEnumerable<CachedCapabilities> All => _peers.Values;
 
-    /// <summary>What is known of one peer.</summary>
+    /// <summary>Returns a peer's cached record, or null if there is none.</summary>
     public CachedCapabilities? Find(PeerId peer) => _peers.GetValueOrDefault(peer);
 
-    /// <summary>With a record that verified; a lower sequence is ignored, the same sequence only renews the time.</summary>
+    /// <summary>
+    /// Returns a cache that includes a verified record. A lower sequence number is ignored, and an equal one only refreshes the receive time.
+    /// </summary>
     public CapabilityCache Offer(PeerCapabilities record, string tier, DateTimeOffset now)
     {
         var known = Find(record.Peer);
@@ -40,14 +42,14 @@ internal sealed record CapabilityCache(int Capacity)
         return cache.Used(new CachedCapabilities(record, known?.Tier ?? tier, now, _clock + 1), known);
     }
 
-    /// <summary>The peer was of use just now.</summary>
+    /// <summary>Returns a cache in which the peer is marked as most recently used.</summary>
     public CapabilityCache Touch(PeerId peer) => Find(peer) is { } known ? Used(known with { Used = _clock + 1 }, known) : this;
 
-    /// <summary>Without a peer whose record proved wrong.</summary>
+    /// <summary>Returns a cache without the peer's record. Used when the record turns out to be wrong.</summary>
     public CapabilityCache Forget(PeerId peer) =>
         Find(peer) is { } known ? this with { _peers = _peers.Remove(peer), _byUse = _byUse.Remove(known.Used) } : this;
 
-    /// <summary>Without records that were not renewed since <paramref name="oldest"/>.</summary>
+    /// <summary>Returns a cache without the records that have not been refreshed since <paramref name="oldest"/>.</summary>
     public CapabilityCache Expire(DateTimeOffset oldest) =>
         _peers.Where(p => p.Value.ReceivedAt < oldest).Select(p => p.Key).Aggregate(this, (cache, peer) => cache.Forget(peer));
 
@@ -61,8 +63,8 @@ internal sealed record CapabilityCache(int Capacity)
 }
 
 /// <summary>
-/// The cache that a peer's parts share; tells waiters when something new was heard, and <paramref name="heard"/> of each record that is
-/// another than the one before.
+/// The thread-safe capability cache that a peer's components share. Signals waiters whenever a record arrives, and invokes <paramref name="heard"/> for each
+/// record that is newer than the cached record.
 /// </summary>
 internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities>? heard = null)
 {
@@ -71,7 +73,7 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
     private CapabilityCache _cache = new(Capacity);
     private TaskCompletionSource _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The cache as it is now, without what has expired.</summary>
+    /// <summary>A snapshot of the cache without expired records.</summary>
     public CapabilityCache Current
     {
         get
@@ -83,7 +85,7 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
         }
     }
 
-    /// <summary>Ends when the next record comes in.</summary>
+    /// <summary>A task that completes when the next record arrives.</summary>
     public Task NextChange
     {
         get
@@ -95,7 +97,7 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
         }
     }
 
-    /// <summary>Takes a record that verified.</summary>
+    /// <summary>Stores a verified record.</summary>
     public void Offer(PeerCapabilities record, string tier)
     {
         TaskCompletionSource news;
@@ -105,7 +107,7 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
             var known = _cache.Find(record.Peer)?.Record;
             isNew = !(known?.Sequence >= record.Sequence);
 
-            // The known id has its base58 text already.
+            // Reuse the cached peer id, which has already computed its base58 string.
             record = known is null ? record : record with { Peer = known.Peer };
             _cache = _cache.Offer(record, tier, time.GetUtcNow());
             (news, _news) = (_news, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
@@ -119,7 +121,7 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
         news.SetResult();
     }
 
-    /// <summary>Forgets a peer whose record proved wrong, so that the next use asks for a new one.</summary>
+    /// <summary>Removes a record that turned out to be wrong, so that the next lookup fetches a new record.</summary>
     public void Forget(PeerId peer)
     {
         lock (_gate)
@@ -128,7 +130,7 @@ internal sealed class CapabilityStore(TimeProvider time, Action<PeerCapabilities
         }
     }
 
-    /// <summary>The record of a peer, noting its use.</summary>
+    /// <summary>Returns a peer's record and marks it as recently used, or returns null if it is not cached.</summary>
     public CachedCapabilities? Use(PeerId peer)
     {
         lock (_gate)

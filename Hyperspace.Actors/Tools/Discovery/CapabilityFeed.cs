@@ -8,17 +8,17 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Tells the matrix what this peer and others offer, so that it can be searched; of others until their records expire.</summary>
-/// <param name="matrix">The matrix; null: there is none.</param>
-/// <param name="self">This peer.</param>
-/// <param name="time">For expiry.</param>
+/// <summary>Sends the capabilities of this peer and other peers to the matrix for searching. Other peers' capabilities expire with their records.</summary>
+/// <param name="matrix">The matrix actor, or null if there is none.</param>
+/// <param name="self">This peer's id.</param>
+/// <param name="time">The time provider for expiration times.</param>
 internal sealed class CapabilityFeed(IActorRef? matrix, PeerId self, TimeProvider time)
 {
-    /// <summary>This peer has other tools than before. What the matrix is told of them stays here.</summary>
+    /// <summary>Updates the matrix after this peer's tools change. The update is not shared with other peers.</summary>
     public void Own(ToolRegistryState tools, IEnumerable<RegisteredTool> local) =>
         Tell(self, tools.Tools.Values.Concat(local).Select(t => t.Definition).DistinctBy(t => t.Name), tools.Described.Values, DateTimeOffset.MaxValue);
 
-    /// <summary>Another peer's record came.</summary>
+    /// <summary>Updates the matrix with a record received from another peer.</summary>
     public void Others(PeerCapabilities record)
     {
         if (record.Peer != self)

@@ -7,8 +7,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Gets other peers' records: from the peer itself, else from the DHT. What it gets goes into the store. However many ask
-/// for one peer's record at once, it is fetched once. Safe for concurrent use.
+/// Fetches a peer's capability record from that peer, falling back to the DHT, and caches the result. Concurrent requests for the same record share one fetch.
+/// This type is thread-safe.
 /// </summary>
 internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store)
 {
@@ -18,10 +18,10 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
 
     private readonly ConcurrentDictionary<PeerId, Lazy<Task<PeerCapabilities?>>> _underway = new();
 
-    /// <summary>The peer's record: a fresh one out of the store, else asked for. Null when nobody has one in time.</summary>
-    /// <param name="provider">Whose record.</param>
-    /// <param name="tier">Where the store says it is from.</param>
-    /// <param name="cancellationToken">Ends the wait, not the fetch: others may wait for it too.</param>
+    /// <summary>Returns a peer's record from the cache if it is fresh, and fetches it otherwise. Returns null if no record is found in time.</summary>
+    /// <param name="provider">The peer whose record to get.</param>
+    /// <param name="tier">The discovery tier to record as the source.</param>
+    /// <param name="cancellationToken">Cancels the wait. The fetch continues, because other callers may share it.</param>
     public Task<PeerCapabilities?> GetAsync(PeerId provider, string tier, CancellationToken cancellationToken) =>
         FreshOf(provider) is { } known
             ? Task.FromResult<PeerCapabilities?>(known)
@@ -35,7 +35,7 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
         using var limit = new CancellationTokenSource(LongestFetch, peer.Time);
         try
         {
-            // Another fetch may have ended since the caller looked.
+            // Another fetch may have completed since the caller checked the cache.
             if (FreshOf(provider) is { } known)
             {
                 return known;

@@ -9,8 +9,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// This peer's current record. It is sealed again when the tools or addresses changed, and before it expires; the
-/// sequence is the sealing time in milliseconds, so it also grows over restarts and takeovers.
+/// This peer's current capability record. The record is signed again when the tools or addresses change, and before it expires. The sequence number is the
+/// signing time in milliseconds, so it increases across restarts and failovers.
 /// </summary>
 internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
 {
@@ -20,7 +20,7 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
     private ToolRegistryState? _of;
     private string _addresses = "";
 
-    /// <summary>The record, sealed again if need be.</summary>
+    /// <summary>Returns the current record, signing a new record if necessary.</summary>
     public SignedEnvelope Current()
     {
         lock (_gate)
@@ -46,7 +46,7 @@ internal sealed class OwnRecord(PeerServices peer, ToolCatalog catalog)
         }
     }
 
-    /// <summary>The tools that others may call: none of a light peer.</summary>
+    /// <summary>Returns the tools that other peers can call. A light peer offers no tools.</summary>
     public IEnumerable<ToolDefinition> Offered() => peer.Options.Profile != PeerProfile.Full ? [] : catalog.State.Tools.Values.Select(t => t.Definition);
 
     private IEnumerable<DescribedCapability> Described() => peer.Options.Profile != PeerProfile.Full ? [] : catalog.State.Described.Values;

@@ -8,19 +8,19 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Messages of the publisher.</summary>
+/// <summary>The messages that the capability publisher accepts.</summary>
 internal static class PublisherCommands
 {
-    /// <summary>The tools changed, or somebody new may not have heard: publish soon.</summary>
+    /// <summary>Schedules a publication because the tools changed or a new peer connected.</summary>
     public sealed record Publish;
 
-    /// <summary>Somebody asked for what this peer has: publish on the parent topic, unless that was just done.</summary>
+    /// <summary>Publishes the record on the parent topic in response to a matching query, unless a query was just answered.</summary>
     public sealed record Answer;
 }
 
 /// <summary>
-/// Tells the mesh what this peer offers: its record into the DHT and onto its gossip topics, its tags as provider keys.
-/// Bursts of changes become one publication; what the DHT did not take is tried again.
+/// Publishes this peer's capability record to the DHT and its gossip topics, and announces its tags as DHT provider keys. Bursts of changes are debounced, and
+/// failed DHT writes are retried.
 /// </summary>
 internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 {
@@ -42,7 +42,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     private bool _routeAgain;
     private int _failures;
 
-    /// <summary>Makes the publisher of a full peer.</summary>
+    /// <summary>Creates the publisher for a full peer.</summary>
     public CapabilityPublisherActor(PeerServices peer, OwnRecord own, IActorRef gossip)
     {
         _peer = peer;
@@ -59,7 +59,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         Receive<RouteTick>(_ => Route());
         Receive<Routed>(Finish);
         Receive<GossipPublished>(_ => { });
-        Receive<Refusal>(refusal => _log.Warning("Capabilities were not gossiped: {0}", refusal.Message));
+        Receive<Refusal>(refusal => _log.Warning("Could not gossip capabilities: {0}", refusal.Message));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -136,7 +136,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         _failures = routed.Took > 0 ? 0 : _failures + 1;
         if (routed.Failure is not null)
         {
-            _log.Warning("Capabilities were not put into the DHT and will be tried again: {0}", routed.Failure.Message);
+            _log.Warning("Could not publish capabilities to the DHT; will retry: {0}", routed.Failure.Message);
         }
 
         if (_routeAgain)

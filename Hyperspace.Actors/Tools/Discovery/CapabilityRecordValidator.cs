@@ -10,12 +10,12 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Judges DHT records of the namespace <c>hyperspace</c>: <c>/hyperspace/peer/{peerId}</c> holds a capability record that
-/// this very peer signed; of several the highest sequence wins.
+/// Validates DHT records in the <c>hyperspace</c> namespace. The key <c>/hyperspace/peer/{peerId}</c> must hold a capability record signed by that peer. The
+/// record with the highest sequence number wins.
 /// </summary>
 public sealed class CapabilityRecordValidator(TimeProvider time) : IRecordValidator
 {
-    /// <summary>The namespace of the keys.</summary>
+    /// <summary>The DHT key namespace.</summary>
     public const string Namespace = "hyperspace";
 
     /// <inheritdoc/>
@@ -33,7 +33,7 @@ public sealed class CapabilityRecordValidator(TimeProvider time) : IRecordValida
         for (var i = 0; i < values.Count; i++)
         {
             var sequence = CapabilityRecords.Open(values[i], time.GetUtcNow(), out _)?.Sequence ?? 0;
-            // Equal sequences are told apart by their bytes, so that every peer picks the same.
+            // Break ties by comparing bytes, so that every peer selects the same record.
             if (sequence > highest || (sequence == highest && values[i].Span.SequenceCompareTo(values[best].Span) > 0))
             {
                 (best, highest) = (i, sequence);
@@ -44,21 +44,20 @@ public sealed class CapabilityRecordValidator(TimeProvider time) : IRecordValida
     }
 }
 
-/// <summary>What a message on the topics under <c>hyperspace/capabilities</c> holds: a record or a query.</summary>
-/// <param name="Envelope">The envelope.</param>
-/// <param name="Record">What its author offers.</param>
-/// <param name="Query">What its author looks for.</param>
+/// <summary>A gossip message from a topic under <c>hyperspace/capabilities</c>, containing either a record or a query.</summary>
+/// <param name="Envelope">The signed envelope.</param>
+/// <param name="Record">The author's capability record, or null if the message is a query.</param>
+/// <param name="Query">The author's query, or null if the message is a record.</param>
 internal sealed record ReceivedCapabilities(SignedEnvelope Envelope, PeerCapabilities? Record, CapabilityQuery? Query);
 
-/// <summary>The topics under <c>hyperspace/capabilities</c>.</summary>
+/// <summary>Validates messages on the gossip topics under <c>hyperspace/capabilities</c>.</summary>
 internal static class CapabilityGossip
 {
-    /// <summary>For the prefix <see cref="Topics.Capabilities"/>.</summary>
+    /// <summary>The topic definition for the prefix <see cref="Topics.Capabilities"/>.</summary>
     public static RecordTopic<ReceivedCapabilities> Topic { get; } = new(Read);
 
     /// <summary>
-    /// Accepts a capability record on the parent topic or on its author's own, and a capability query on the parent topic;
-    /// rejects everything else. Pure.
+    /// Accepts a capability record on the parent topic or its author's topic, and a capability query on the parent topic. Rejects all other messages.
     /// </summary>
     public static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedCapabilities? heard)
     {
@@ -76,13 +75,13 @@ internal static class CapabilityGossip
     }
 }
 
-/// <summary>Capability queries: how they are sealed and read; pure.</summary>
+/// <summary>Signs and parses capability queries.</summary>
 internal static class CapabilityQueries
 {
     private const int MaxQuery = 1024;
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
-    /// <summary>Seals a query.</summary>
+    /// <summary>Creates a signed envelope for a query.</summary>
     public static SignedEnvelope Seal(PeerIdentity identity, string query, IEnumerable<string> capabilities, HybridTime time) =>
         SignedEnvelope.Seal(
             identity.Keys,
@@ -96,7 +95,7 @@ internal static class CapabilityQueries
             Lifetime
         );
 
-    /// <summary>The query of a verified envelope, or null when it is none or over its limits.</summary>
+    /// <summary>Parses the query in a verified envelope, or returns null if the query is malformed or exceeds its limits.</summary>
     public static CapabilityQuery? Read(SignedEnvelope envelope)
     {
         try

@@ -14,14 +14,14 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>What a peer offers, out of an envelope that verified.</summary>
-/// <param name="Peer">Its author.</param>
-/// <param name="Sequence">Higher replaces lower.</param>
-/// <param name="Tools">Its tools; ones that break a rule are left out.</param>
-/// <param name="Addresses">Where it listens.</param>
-/// <param name="Payment">On what terms it is paid, if at all.</param>
-/// <param name="Binding">Its wallet's binding; whoever pays checks it.</param>
-/// <param name="Envelope">The whole envelope, to be relayed.</param>
+/// <summary>The capabilities that a peer offers, parsed from a verified envelope.</summary>
+/// <param name="Peer">The peer that signed the record.</param>
+/// <param name="Sequence">The sequence number. A higher number replaces a lower one.</param>
+/// <param name="Tools">The peer's tools, excluding invalid entries.</param>
+/// <param name="Addresses">The peer's listen addresses.</param>
+/// <param name="Payment">The peer's payment terms, or null if it accepts no payments.</param>
+/// <param name="Binding">The binding between the peer and its wallet. The payer must verify the binding.</param>
+/// <param name="Envelope">The complete signed envelope, for relaying.</param>
 internal sealed record PeerCapabilities(
     PeerId Peer,
     ulong Sequence,
@@ -32,40 +32,40 @@ internal sealed record PeerCapabilities(
     ReadOnlyMemory<byte> Envelope
 )
 {
-    /// <summary>Its skills and agents; ones that break a rule are left out.</summary>
+    /// <summary>The peer's skills and agents, excluding invalid entries.</summary>
     public IReadOnlyList<DescribedCapability> Described { get; init; } = [];
 
-    /// <summary>The tool of that name, if the peer has one.</summary>
+    /// <summary>Returns the tool with the given name, or null if the peer does not offer it.</summary>
     public ToolDefinition? Find(string name) => Tools.FirstOrDefault(t => t.Name == name);
 }
 
-/// <summary>Capability records: how they are made, sealed, opened, and where the DHT keeps them; pure.</summary>
+/// <summary>Builds, signs and verifies capability records, and derives their DHT keys.</summary>
 internal static class CapabilityRecords
 {
-    /// <summary>Largest sealed record, in bytes: it must fit a DHT record and a gossip message.</summary>
+    /// <summary>The maximum size of a signed record, in bytes. A record must fit in a DHT value and in a gossip message.</summary>
     public const int MaxBytes = 60 * 1024;
 
-    /// <summary>How long a record is good: a peer that is gone is forgotten after it.</summary>
+    /// <summary>The validity period of a record. A peer that goes offline is forgotten after this time.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(30);
 
     private const int EnvelopeOverhead = 512;
     private const int MaxAddresses = 32;
     private const string KeyPrefix = "/hyperspace/peer/";
 
-    /// <summary>The DHT key of a peer's record.</summary>
+    /// <summary>Returns the DHT key of a peer's record.</summary>
     public static byte[] KeyOf(PeerId peer) => Encoding.UTF8.GetBytes(KeyPrefix + peer);
 
-    /// <summary>The peer whose record a DHT key names, or null.</summary>
+    /// <summary>Returns the peer id in a DHT key, or null if the key is not a capability record key.</summary>
     public static PeerId? PeerOf(ReadOnlySpan<byte> key)
     {
         var text = key.Length <= 256 ? Encoding.UTF8.GetString(key) : "";
         return text.StartsWith(KeyPrefix, StringComparison.Ordinal) && PeerId.TryParse(text[KeyPrefix.Length..], out var peer) ? peer : null;
     }
 
-    /// <summary>The multihash under which providers of a capability tag or tool name are found.</summary>
+    /// <summary>Returns the DHT multihash for the providers of a capability tag or tool name.</summary>
     public static byte[] ProviderKey(string tag) => [0x12, 0x20, .. SHA256.HashData(Encoding.UTF8.GetBytes("hyperspace/cap/" + tag))];
 
-    /// <summary>The tags that a peer with these tools announces itself under: capabilities, names, and what a bridge's prefix stands before.</summary>
+    /// <summary>Returns the tags to announce for a set of tools: their capabilities, their names, and their names without the bridge prefix.</summary>
     public static IReadOnlyList<string> TagsOf(IEnumerable<ToolDefinition> tools, int most = 512) =>
         [
             .. tools
@@ -77,9 +77,9 @@ internal static class CapabilityRecords
         ];
 
     /// <summary>
-    /// Makes this peer's record. When it would be over <see cref="MaxBytes"/>, the longest cards of agents are left out first (their hashes
-    /// stay, and this peer gives them when asked), then the longest schemas (the provider checks parameters anyway), then skills and agents, then
-    /// whole tools from the end of the alphabet.
+    /// Builds this peer's record. If the record would exceed <see cref="MaxBytes"/>, content is dropped until it fits. The longest agent cards go first; their
+    /// hashes remain, and this peer serves the cards on request. Next go the longest schemas, because the provider validates parameters anyway. Then skills and
+    /// agents are dropped, and finally whole tools in reverse alphabetical order.
     /// </summary>
     public static CapabilityRecord Build(
         PeerIdentity identity,
@@ -149,24 +149,24 @@ internal static class CapabilityRecords
         return record;
     }
 
-    /// <summary>On what terms this peer is paid.</summary>
+    /// <summary>Returns this peer's payment terms.</summary>
     public static PaymentTerms TermsOf(PeerIdentity identity, PeerOptions options) => MutualCredit.TermsOf(identity, options);
 
-    /// <summary>Seals a record.</summary>
+    /// <summary>Creates a signed envelope for a record.</summary>
     public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time) =>
         SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.Capabilities, record.ToByteArray(), time, Lifetime);
 
-    /// <summary>Opens a record that came from anywhere; null and a reason when it is none.</summary>
+    /// <summary>Verifies and parses an untrusted record. Returns null and sets the reason if the record is invalid.</summary>
     public static PeerCapabilities? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason) =>
         SignedEnvelope.Open(bytes, now, out reason) is { } envelope ? Read(envelope, out reason) : null;
 
-    /// <summary>The record in an envelope that verified; null and a reason when it is none.</summary>
+    /// <summary>Parses the record in a verified envelope. Returns null and sets the reason if the record is invalid.</summary>
     public static PeerCapabilities? Read(SignedEnvelope envelope, out string reason)
     {
         reason = "";
         if (envelope.Type != EnvelopeTypes.Capabilities)
         {
-            reason = $"an envelope of type {envelope.Type} is no capability record";
+            reason = $"expected a capability record, but the envelope has type {envelope.Type}";
             return null;
         }
 
@@ -175,7 +175,7 @@ internal static class CapabilityRecords
             var record = CapabilityRecord.Parser.ParseFrom(envelope.Payload.Span);
             if (record.Tools.Count > ToolLimits.Tools || record.Others.Count > ToolLimits.Tools || record.Addresses.Count > MaxAddresses)
             {
-                reason = "it has too many tools, skills, agents or addresses";
+                reason = "the record has too many tools, skills, agents or addresses";
                 return null;
             }
 
@@ -201,7 +201,7 @@ internal static class CapabilityRecords
         }
         catch (InvalidProtocolBufferException e)
         {
-            reason = "its payload is no capability record: " + e.Message;
+            reason = "the payload is not a valid capability record: " + e.Message;
             return null;
         }
     }

@@ -11,8 +11,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Answers <see cref="ToolCommands.Discover"/>, listens to what peers gossip about their tools, and lets the publisher
-/// answer queries that fit this peer's. At most <see cref="MaxAtOnce"/> discoveries run at once.
+/// Handles <see cref="ToolCommands.Discover"/>, caches gossiped capability records, and triggers the publisher when a gossiped query matches this peer's tools.
+/// Runs at most <see cref="MaxAtOnce"/> discoveries concurrently.
 /// </summary>
 internal sealed class DiscoveryActor : HandlerActor
 {
@@ -30,7 +30,7 @@ internal sealed class DiscoveryActor : HandlerActor
     private readonly HashSet<string> _answeredIds = new(StringComparer.Ordinal);
     private int _running;
 
-    /// <summary>Makes the actor; a light peer has no publisher.</summary>
+    /// <summary>Creates the actor. The publisher is null on a light peer.</summary>
     public DiscoveryActor(
         ToolDiscovery discovery,
         OwnRecord own,
@@ -56,7 +56,7 @@ internal sealed class DiscoveryActor : HandlerActor
         });
         Receive<GossipReceived>(OnGossip);
         Receive<GossipSubscribed>(_ => { });
-        Receive<Refusal>(refusal => Context.GetLogger().Warning("The capability topic can't be followed: {0}", refusal.Message));
+        Receive<Refusal>(refusal => Context.GetLogger().Warning("Could not subscribe to the capability topic: {0}", refusal.Message));
     }
 
     protected override void PreStart() => _gossip.Tell(new GossipCommands.Subscribe(Topics.Capabilities));
@@ -71,7 +71,7 @@ internal sealed class DiscoveryActor : HandlerActor
     {
         if (_running >= MaxAtOnce)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"{MaxAtOnce} discoveries are running; try again when one has ended."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many concurrent discoveries; the maximum is {MaxAtOnce}. Try again when a discovery has finished."));
             return;
         }
 
@@ -81,7 +81,7 @@ internal sealed class DiscoveryActor : HandlerActor
             .PipeTo(
                 Self,
                 success: answer => new Finished(replyTo, answer),
-                failure: e => new Finished(replyTo, new Refusal(ErrorCodes.Internal, $"The discovery failed: {e.Message}"))
+                failure: e => new Finished(replyTo, new Refusal(ErrorCodes.Internal, $"Tool discovery failed: {e.Message}"))
             );
     }
 

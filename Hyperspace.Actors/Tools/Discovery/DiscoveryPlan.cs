@@ -8,7 +8,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>The tiers in the order in which they are asked.</summary>
+/// <summary>The names of the discovery tiers, in the order in which they are queried.</summary>
 internal static class Tiers
 {
     public const string Registry = "registry";
@@ -17,8 +17,8 @@ internal static class Tiers
 }
 
 /// <summary>
-/// One discovery as it goes on; pure. Each tier's finds are added in turn; a tool keeps the first tier that found it; a
-/// later tier is asked only while fewer tools than the limit fit.
+/// The state of one tool discovery. Results are added tier by tier, and each tool is attributed to the first tier that found it. The next tier is queried only
+/// while there are fewer good matches than the limit. This type does no I/O.
 /// </summary>
 internal sealed class DiscoveryPlan
 {
@@ -38,19 +38,22 @@ internal sealed class DiscoveryPlan
         _ranking = new ToolRanking(command.Query, command.Capabilities);
     }
 
-    // The name or a tag, or half of what the query's telling words say.
+    // A good match has the exact name, an exact tag, or half the weight of the query's most distinctive words.
     private const double FitsWell = 0.5;
 
-    /// <summary>Whether everything that is known is asked for.</summary>
+    /// <summary>Whether the request has neither query words nor capabilities, and therefore matches every known tool.</summary>
     public bool AsksForAll => ToolRanking.WordsOf(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
-    /// <summary>Whether the tiers asked so far gave as many as are wanted that fit well: a better one may be further away.</summary>
+    /// <summary>Whether the tiers queried so far returned enough good matches. Weak matches do not count, because a later tier may have better tools.</summary>
     public bool IsSatisfied => Ranked().Count(tool => AsksForAll || tool.Score >= FitsWell) >= _command.Limit;
 
-    /// <summary>A plan, or why the command is refused.</summary>
-    /// <param name="command">What is looked for.</param>
-    /// <param name="reputationOf">How a provider stands: <see cref="ITrust.ReputationOf"/>.</param>
-    /// <param name="hasNegativeEvidence">Who else passes any least reputation: <see cref="ITrust.HasNegativeEvidence"/>; null: only who is unknown.</param>
+    /// <summary>Validates a discovery command and returns a plan or a refusal.</summary>
+    /// <param name="command">The discovery command.</param>
+    /// <param name="reputationOf">Returns a provider's reputation. See <see cref="ITrust.ReputationOf"/>.</param>
+    /// <param name="hasNegativeEvidence">
+    /// Returns whether there is evidence against a provider; see <see cref="ITrust.HasNegativeEvidence"/>. Providers without such evidence pass any minimum
+    /// reputation. If null, only unknown providers are exempt.
+    /// </param>
     public static (DiscoveryPlan? Plan, Refusal? Refusal) Of(
         ToolCommands.Discover command,
         Func<string, double> reputationOf,
@@ -58,12 +61,12 @@ internal sealed class DiscoveryPlan
     ) =>
         command switch
         {
-            { Limit: < 1 or > MaxLimit } => Refused($"limit is 1 to {MaxLimit}."),
-            { Query.Length: > 1024 } => Refused("query has at most 1024 characters."),
-            { MinReputation: < 0 or > 1 or double.NaN } => Refused("minReputation is 0 to 1."),
-            { MinScore: < 0 or > 1 or double.NaN } => Refused("minScore is 0 to 1."),
-            { Capabilities.Count: > ToolRules.MaxCapabilities } => Refused($"capabilities[] has at most {ToolRules.MaxCapabilities} tags."),
-            _ when command.Timeout <= TimeSpan.Zero || command.Timeout > TimeSpan.FromMinutes(1) => Refused("timeoutMs is 1 to 60000."),
+            { Limit: < 1 or > MaxLimit } => Refused($"limit must be between 1 and {MaxLimit}."),
+            { Query.Length: > 1024 } => Refused("query must not exceed 1024 characters."),
+            { MinReputation: < 0 or > 1 or double.NaN } => Refused("minReputation must be between 0 and 1."),
+            { MinScore: < 0 or > 1 or double.NaN } => Refused("minScore must be between 0 and 1."),
+            { Capabilities.Count: > ToolRules.MaxCapabilities } => Refused($"capabilities[] must not have more than {ToolRules.MaxCapabilities} tags."),
+            _ when command.Timeout <= TimeSpan.Zero || command.Timeout > TimeSpan.FromMinutes(1) => Refused("timeoutMs must be between 1 and 60000."),
             _ => (
                 new DiscoveryPlan(
                     command with
@@ -77,7 +80,9 @@ internal sealed class DiscoveryPlan
             ),
         };
 
-    /// <summary>The tags whose providers the DHT is asked for: capabilities, the whole query as a name, its words with and without their hyphens.</summary>
+    /// <summary>
+    /// Returns the tags to look up in the DHT: the requested capabilities and the query's words, both whole (as possible tool names) and split at hyphens.
+    /// </summary>
     public IReadOnlyList<string> RoutingTags()
     {
         var query = (_command.Query ?? "").ToLowerInvariant();
@@ -92,7 +97,7 @@ internal sealed class DiscoveryPlan
         ];
     }
 
-    /// <summary>Adds what a tier found; the first tier keeps a tool that several found.</summary>
+    /// <summary>Adds the tools that a tier found. A tool that several tiers find is attributed to the first tier.</summary>
     public void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools)
     {
         var (peerId, reputation) = (provider.ToString(), _reputationOf(provider.ToString()));
@@ -103,19 +108,19 @@ internal sealed class DiscoveryPlan
         }
     }
 
-    /// <summary>The query that the matrix can score; null when there is none.</summary>
+    /// <summary>The query for the matrix to score, or null if the query has no words.</summary>
     public string? Query => ToolRanking.WordsOf(_command.Query).Count > 0 ? _command.Query : null;
 
-    /// <summary>How many tools were found, whether they fit or not.</summary>
+    /// <summary>The number of tools found, including tools that do not match.</summary>
     public int Found => _found.Count;
 
-    /// <summary>The best of what was found.</summary>
-    /// <param name="matrix">What the matrix says of tools by id; null: by words.</param>
+    /// <summary>Returns the best matches, up to the requested limit.</summary>
+    /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
     public IReadOnlyList<DiscoveredTool> Best(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null) => [.. Ranked(matrix).Take(_command.Limit)];
 
-    /// <summary>Why <see cref="Best"/> is empty.</summary>
-    /// <param name="matrix">As there.</param>
-    /// <param name="isAlone">Whether this peer is connected to no other.</param>
+    /// <summary>Explains why <see cref="Best"/> returned no tools.</summary>
+    /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
+    /// <param name="isAlone">Whether this peer has no connected peers.</param>
     public string WhyEmpty(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, bool isAlone) =>
         EmptyAnswer.Why(_command, Found, Fitting(matrix, _command.MinScore), Fitting(matrix, least: 0).FirstOrDefault(), isAlone, IsTrusted);
 
@@ -125,7 +130,7 @@ internal sealed class DiscoveryPlan
     private IReadOnlyList<DiscoveredTool> Fitting(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, double least) =>
         _ranking.Rank(_found.Values, matrix, least);
 
-    // This peer needs no reputation with its own agents.
+    // This peer's own tools are exempt from the reputation filter.
     private bool IsTrusted(DiscoveredTool tool) =>
         tool.Tier == Tiers.Registry || ProviderScore.Passes(tool.Reputation, _command.MinReputation, _hasNegativeEvidence?.Invoke(tool.PeerId) ?? true);
 

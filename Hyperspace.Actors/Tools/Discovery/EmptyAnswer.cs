@@ -3,18 +3,18 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Says why a discovery found nothing, and what to change; pure.</summary>
+/// <summary>Explains why a discovery returned no tools and how to change the request.</summary>
 internal static class EmptyAnswer
 {
-    private const string Alone = "This peer is connected to no other: 'hyperspace connect MULTIADDR' connects it, and --mdns finds peers nearby.";
+    private const string Alone = "This peer is not connected to any other peer. Run 'hyperspace connect MULTIADDR', or use --mdns to find peers on the local network.";
 
-    /// <summary>The reason.</summary>
-    /// <param name="command">What was looked for.</param>
-    /// <param name="known">How many tools were looked at.</param>
-    /// <param name="fitting">Those that fit, best first; its filters keep them all out.</param>
-    /// <param name="nearest">The best of those that do not fit, if any has anything to do with it.</param>
-    /// <param name="isAlone">Whether this peer is connected to no other.</param>
-    /// <param name="isTrusted">Whether a tool's provider has the least reputation.</param>
+    /// <summary>Returns the explanation for an empty discovery result.</summary>
+    /// <param name="command">The discovery command.</param>
+    /// <param name="known">The number of tools that were considered.</param>
+    /// <param name="fitting">The matching tools, best first. The command's filters excluded all of them.</param>
+    /// <param name="nearest">The best tool below the minimum score, or null if no tool is related to the query.</param>
+    /// <param name="isAlone">Whether this peer has no connected peers.</param>
+    /// <param name="isTrusted">Returns whether a tool's provider meets the minimum reputation.</param>
     public static string Why(
         ToolCommands.Discover command,
         int known,
@@ -26,12 +26,12 @@ internal static class EmptyAnswer
     {
         var text =
             fitting.Count > 0 ? KeptOut(command, fitting, isTrusted)
-            : known == 0 ? "No tool was found."
-            : nearest is null ? $"{Of(known)} known, and none has anything to do with it."
+            : known == 0 ? "No tools were found."
+            : nearest is null ? $"{Of(known)} known, but none matches the query."
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Of(known)} known, and none fits well enough: the nearest, {nearest.Definition.Name}, has a score of {nearest.Score:0.###}, below "
-                    + $"minScore {command.MinScore:0.###}."
+                $"{Of(known)} known, but none matches well enough. "
+                    + $"The closest, {nearest.Definition.Name}, has a score of {nearest.Score:0.###}, below minScore {command.MinScore:0.###}."
             );
         return isAlone && fitting.Count == 0 ? $"{text} {Alone}" : text;
     }
@@ -44,10 +44,10 @@ internal static class EmptyAnswer
         [
             (fitting.Count - trusted.Count, string.Create(CultureInfo.InvariantCulture, $"below minReputation {command.MinReputation}")),
             (trusted.Count - foreign, $"above maxPrice {command.MaxPrice}"),
-            (foreign, $"priced in another currency than maxPrice {command.MaxPrice}"),
+            (foreign, $"priced in a different currency than maxPrice {command.MaxPrice}"),
         ];
         reasons.RemoveAll(r => r.Count == 0);
-        var fit = fitting.Count == 1 ? "1 fits" : $"{fitting.Count} fit";
+        var fit = fitting.Count == 1 ? "1 fits" : $"{fitting.Count} tools match";
         return reasons.Count == 1
             ? $"{fit}, {(fitting.Count == 1 ? "" : "all ")}{reasons[0].Why}."
             : $"{fit}: {string.Join(", ", reasons.Select(r => $"{r.Count} {r.Why}"))}.";

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Tool definitions to and from the wire.</summary>
+/// <summary>Converts tool definitions to and from their wire format.</summary>
 internal static class ToolDescriptors
 {
     public static ToolDescriptor ToWire(ToolDefinition definition) =>
@@ -35,8 +35,8 @@ internal static class ToolDescriptors
         };
 
     /// <summary>
-    /// Whether a tool costs what its caller takes it to; a caller that doesn't say agrees, and so does one of a tool that is free by now. Who thinks
-    /// that it costs more would have it in its books at that.
+    /// Returns whether a tool's price equals the price that the caller agreed to. Also true if the caller sent no price or the tool is now free. A higher
+    /// agreed price does not match, because the caller would record the wrong cost.
     /// </summary>
     public static bool IsAgreed(ToolDefinition tool, AgreedPrice? wire) =>
         wire is null
@@ -48,7 +48,9 @@ internal static class ToolDescriptors
             && ToolPrice.Of(tool) == new ToolPrice(new Amount(wire.PriceMicro, currency.Value), (int)wire.PerTokens)
         );
 
-    /// <summary>Null when the descriptor breaks a rule. The schema is not compiled here: that happens when it is used.</summary>
+    /// <summary>
+    /// Converts a wire descriptor to a tool definition, or returns null if the descriptor is invalid. The schema is not compiled until it is used.
+    /// </summary>
     public static ToolDefinition? FromWire(ToolDescriptor wire)
     {
         var valid =
@@ -74,7 +76,7 @@ internal static class ToolDescriptors
             : null;
     }
 
-    // Only whoever wants the card checks that it has the hash.
+    // The hash is verified later, when the card is requested.
     private static AnnouncedCard CardOf(AgentCardDescriptor card) =>
         new(Convert.ToHexStringLower(card.Sha256.Span), card.Json.Length is > 0 and <= ToolLimits.CardBytes ? card.Json : null);
 }

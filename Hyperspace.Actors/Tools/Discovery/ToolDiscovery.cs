@@ -10,7 +10,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Carries a <see cref="DiscoveryPlan"/> out: asks tier after tier, each within its share of the time.</summary>
+/// <summary>Executes a <see cref="DiscoveryPlan"/> by querying each tier in turn within its share of the timeout.</summary>
 internal sealed class ToolDiscovery(
     PeerServices peer,
     ToolCatalog catalog,
@@ -26,7 +26,7 @@ internal sealed class ToolDiscovery(
     private static readonly TimeSpan LongestRanking = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestGossip = TimeSpan.FromSeconds(1);
 
-    /// <summary>The tools, or a refusal of the command.</summary>
+    /// <summary>Runs a discovery. Returns the result, or a refusal if the command is invalid.</summary>
     public async Task<object> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
     {
         var (plan, refusal) = DiscoveryPlan.Of(command, peer.Trust.ReputationOf, peer.Trust.HasNegativeEvidence);
@@ -71,14 +71,14 @@ internal sealed class ToolDiscovery(
             }
             catch (OperationCanceledException) when (timeout.IsCancellationRequested)
             {
-                // What the tier found in its time is in the plan.
+                // The plan already has the tools that the tier found before the timeout.
             }
 
             tiers.Add(new DiscoveryTier(tier, plan.Found - found, peer.Time.GetElapsedTime(from)));
         }
     }
 
-    // A matrix that is too busy does not hold a discovery up: words rank then.
+    // A busy matrix must not delay discovery. On timeout, rank by words only.
     private async Task<IReadOnlyDictionary<string, MatrixMessages.Match>?> ScoresAsync(string? query, CancellationToken cancellationToken)
     {
         if (matrix is null || query is null)
@@ -173,7 +173,7 @@ internal sealed class ToolDiscovery(
         }
     }
 
-    // When everything is asked for, each record counts for the tier that first brought it.
+    // When all tools are requested, each record is attributed to the tier that first found it.
     private void AddKnown(DiscoveryPlan plan, string tier)
     {
         foreach (var known in store.Current.All.Where(k => !plan.AsksForAll || tier == Tiers.Gossip || k.Tier == tier))

@@ -6,22 +6,22 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// How well tools fit a query; deterministic, and reads each tool once. The score says how much of the query's most telling words a tool speaks of,
-/// or how well it has served such queries; the matrix says in which order those come that fit.
+/// Ranks tools against a query deterministically, scanning each tool once. A tool's score measures either its coverage of the query's most distinctive words or
+/// its past success on similar queries. The matrix determines the order of the matching tools.
 /// </summary>
-/// <param name="query">What is to be done.</param>
-/// <param name="capabilities">Tags, of which a tool needs one.</param>
+/// <param name="query">The search query.</param>
+/// <param name="capabilities">The requested tags. A tool must have at least one of them.</param>
 internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilities)
 {
     private const double ExactTag = 0.95;
 
-    // Long sentences are about a few things.
+    // Even a long query has only a few key terms.
     private const int TellingWords = 3;
 
-    // So many tools that have none of the words: where few are known, a word that one has is still rare.
+    // Virtual tools that match no word. They keep a word rare when only a few tools are known.
     private const int Others = 8;
 
-    // With tags asked for, having one is worth so much, and having all of them so much more.
+    // When tags are requested: the score for having any of them, and the extra score for having all of them.
     private const double OneTag = 0.2;
     private const double AllTags = 0.2;
 
@@ -32,12 +32,12 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
     private readonly Dictionary<ToolDefinition, double[]> _met = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>
-    /// The tools that have anything to do with what is asked, with scores above 0 and up to 1, best first, equal ones by reputation, own ones first, and id.
-    /// With capabilities given a tool needs one of them; with neither query nor capabilities all fit.
+    /// Returns the matching tools, best first, with scores above 0 and up to 1. Ties are broken by reputation, then local tools first, then by id. If
+    /// capabilities are given, a tool must have at least one of them. Without a query or capabilities, all tools match.
     /// </summary>
-    /// <param name="tools">What was found.</param>
-    /// <param name="matrix">What the matrix says of tools by id; null: nothing.</param>
-    /// <param name="least">The least score of a tool that fits.</param>
+    /// <param name="tools">The tools to rank.</param>
+    /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
+    /// <param name="least">The minimum score of a returned tool.</param>
     public IReadOnlyList<DiscoveredTool> Rank(
         IReadOnlyCollection<DiscoveredTool> tools,
         IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null,
@@ -63,7 +63,7 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
                 .ThenBy(f => f.Tool.Id.Value, StringComparer.Ordinal),
         ];
 
-        // Who comes before another fits no worse.
+        // Raise scores where needed, so that no tool scores lower than a tool ranked after it.
         var best = 0.0;
         for (var i = ranked.Count - 1; i >= 0; i--)
         {
@@ -74,12 +74,12 @@ internal sealed class ToolRanking(string? query, IReadOnlyList<string> capabilit
         return [.. ranked.Select(r => r.Tool)];
     }
 
-    /// <summary>The words of a query, lower-case.</summary>
+    /// <summary>Splits a query into lowercase words.</summary>
     public static IReadOnlyList<string> WordsOf(string? query) => [.. DocumentText.Words(query ?? "").Select(w => w.ToLowerInvariant())];
 
     private int TagsOf(DiscoveredTool tool) => _wanted.Count(tool.Definition.Capabilities.Contains);
 
-    // A tool that is named exactly comes first, whatever the matrix says.
+    // An exact name match ranks first, regardless of the matrix.
     private IEnumerable<(DiscoveredTool Tool, double Fit, double Place)> Fits(
         IReadOnlyCollection<DiscoveredTool> tools,
         IReadOnlyDictionary<string, MatrixMessages.Match>? matrix

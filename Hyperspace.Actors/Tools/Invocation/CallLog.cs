@@ -8,8 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>Tells the log what this peer's tools did for others, and what its agents had done by other peers. What was asked and answered is not
-/// told.</summary>
+/// <summary>Logs the calls that this peer serves and the calls that its agents make to other peers. Parameters and results are not logged.</summary>
 internal sealed partial class CallLog(ILogger logger, TimeProvider time)
 {
     private const int MaxError = 300;
@@ -17,15 +16,15 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
     private readonly LogPace _failed = new(time, burst: 20, TimeSpan.FromSeconds(10));
     private readonly LogPace _called = new(time, burst: 20, TimeSpan.FromSeconds(10));
 
-    /// <summary>A tool of this peer was run for somebody else.</summary>
+    /// <summary>Logs a call that this peer served for an external caller.</summary>
     /// <param name="tool">The tool's name.</param>
-    /// <param name="caller">Who called; null: a client over HTTP.</param>
-    /// <param name="earned">What was paid for it, and not given back.</param>
-    /// <param name="error">Why it failed; null when it did not.</param>
-    /// <param name="duration">How long it ran.</param>
+    /// <param name="caller">The caller, or null for an HTTP client.</param>
+    /// <param name="earned">The amount paid, excluding refunds.</param>
+    /// <param name="error">The error, or null if the call succeeded.</param>
+    /// <param name="duration">The duration of the run.</param>
     public void Served(string tool, PayerId? caller, Amount earned, string? error, TimeSpan duration)
     {
-        var (milliseconds, who) = ((long)duration.TotalMilliseconds, caller?.Value ?? "a client over HTTP");
+        var (milliseconds, who) = ((long)duration.TotalMilliseconds, caller?.Value ?? "an HTTP client");
         if (error is not null)
         {
             if (logger.IsEnabled(LogLevel.Warning) && _failed.TryTake(out var more))
@@ -46,10 +45,10 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
         }
     }
 
-    /// <summary>An agent of this peer had a tool of another one run.</summary>
-    /// <param name="tool">The tool.</param>
+    /// <summary>Logs a call from one of this peer's agents to a remote tool.</summary>
+    /// <param name="tool">The tool's id.</param>
     /// <param name="answer">An <see cref="InvocationResult"/> or a <see cref="Refusal"/>.</param>
-    /// <param name="duration">How long it took.</param>
+    /// <param name="duration">The duration of the call.</param>
     public void Called(ToolId tool, object answer, TimeSpan duration)
     {
         if (!logger.IsEnabled(LogLevel.Information) || !_called.TryTake(out var more))
@@ -78,15 +77,15 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
     [LoggerMessage(EventId = 2202, Level = LogLevel.Information, Message = "Ran {Tool} for {Caller} free of charge in {Milliseconds} ms{More}")]
     private partial void LogServed(string tool, string caller, long milliseconds, string more);
 
-    [LoggerMessage(EventId = 2203, Level = LogLevel.Warning, Message = "{Tool} failed for {Caller} after {Milliseconds} ms: {Error}{More}")]
+    [LoggerMessage(EventId = 2203, Level = LogLevel.Warning, Message = "Tool {Tool} failed for {Caller} after {Milliseconds} ms: {Error}{More}")]
     private partial void LogFailed(string tool, string caller, long milliseconds, string error, string more);
 
     [LoggerMessage(EventId = 2204, Level = LogLevel.Information, Message = "Called {Tool} for {Cost} in {Milliseconds} ms{More}")]
     private partial void LogCalled(string tool, Amount cost, long milliseconds, string more);
 
-    [LoggerMessage(EventId = 2205, Level = LogLevel.Information, Message = "{Tool} was called for {Cost} and failed after {Milliseconds} ms: {Error}{More}")]
+    [LoggerMessage(EventId = 2205, Level = LogLevel.Information, Message = "Call to {Tool} cost {Cost} and failed after {Milliseconds} ms: {Error}{More}")]
     private partial void LogCallFailed(string tool, Amount cost, long milliseconds, string error, string more);
 
-    [LoggerMessage(EventId = 2206, Level = LogLevel.Information, Message = "{Tool} was not called, after {Milliseconds} ms: {Code}: {Error}{More}")]
+    [LoggerMessage(EventId = 2206, Level = LogLevel.Information, Message = "Call to {Tool} returned no result after {Milliseconds} ms: {Code}: {Error}{More}")]
     private partial void LogRefused(string tool, long milliseconds, string code, string error, string more);
 }

@@ -16,7 +16,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>What an invocation talks to: the session, the payer's channels, and other peers.</summary>
+/// <summary>The dependencies of an outgoing tool call: sessions, payer channels and other peers.</summary>
 internal sealed class InvocationServices(
     PeerServices peer,
     ToolCatalog catalog,
@@ -31,30 +31,32 @@ internal sealed class InvocationServices(
 {
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
 
-    // A payment may wait for the vouchers before it; whoever gives up must still learn whether one was signed.
+    // A payment may queue behind earlier vouchers. Even after the call times out, the caller must learn whether a voucher was signed.
     private static readonly TimeSpan PaymentTimeout = TimeSpan.FromSeconds(60);
 
     public PeerServices Peer => peer;
 
     public ToolCatalog Catalog => catalog;
 
-    /// <summary>The cluster in which sessions and channels may move; null: there is none.</summary>
+    /// <summary>The cluster across which sessions and channels are sharded, or null if there is no cluster.</summary>
     public PeerCluster? Cluster => cluster;
 
-    /// <summary>Is told of calls.</summary>
+    /// <summary>The log of tool calls.</summary>
     public CallLog Log => log;
 
     public CapabilityStore Store => store;
 
-    /// <summary>Why another peer's tool may not be paid at its price; null when it may.</summary>
-    /// <param name="provider">Whose tool.</param>
-    /// <param name="tool">Its name.</param>
-    /// <param name="price">What it costs now.</param>
-    /// <param name="allowed">The most that the call allows, if it says.</param>
+    /// <summary>
+    /// Validates a remote tool's price against the call's maximum price or the last quote. Returns a refusal, or null if the price may be paid.
+    /// </summary>
+    /// <param name="provider">The tool's provider.</param>
+    /// <param name="tool">The tool's name.</param>
+    /// <param name="price">The tool's current price.</param>
+    /// <param name="allowed">The maximum price that the call allows, or null to use the last quote.</param>
     public Refusal? Objection(PeerId provider, string tool, ToolPrice price, ToolPrice? allowed) =>
         PriceLimits.Check(price, allowed, allowed is null ? prices.Find(ToolRules.IdOf(provider, tool)) : null);
 
-    /// <summary>A tool was paid at a price: that may be done again.</summary>
+    /// <summary>Records a paid price as the tool's quote, so that later calls may pay the same price.</summary>
     public void Paid(PeerId provider, string tool, ToolPrice price)
     {
         var id = ToolRules.IdOf(provider, tool);
@@ -64,29 +66,33 @@ internal sealed class InvocationServices(
         }
     }
 
-    /// <summary>What this peer's tools gave lately, to others and to its own sessions.</summary>
+    /// <summary>The cache of recent tool results, both for other peers' calls and for this peer's sessions.</summary>
     public OutcomeCache Outcomes => outcomes;
 
-    /// <summary>Asks the session; no answer in time is a refusal too.</summary>
-    public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionTimeout, "This peer keeps no sessions.");
+    /// <summary>Sends a message to a session and returns the reply. A timeout is returned as a refusal.</summary>
+    public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionTimeout, "Sessions are not available on this peer.");
 
-    /// <summary>Waits until the session knows what became of an operation.</summary>
+    /// <summary>Looks up an earlier call by its idempotency key, waiting until the session has its outcome.</summary>
     public async Task<object> RecallAsync(SessionCommands.Recall recall, TimeSpan timeout) =>
-        await AskAsync<ActorKeys.Sessions>(recall, timeout > TimeSpan.Zero ? timeout : SessionTimeout, "This peer keeps no sessions.")
+        await AskAsync<ActorKeys.Sessions>(recall, timeout > TimeSpan.Zero ? timeout : SessionTimeout, "Sessions are not available on this peer.")
             .ConfigureAwait(false) switch
         {
             Refusal { Code: ErrorCodes.PaymentPending } => new Refusal(
                 ErrorCodes.Timeout,
-                $"The call of the idempotencyKey '{recall.IdempotencyKey}' has not ended yet. Repeat it with the same key for its answer; it is not paid again."
+                $"The call with idempotencyKey '{recall.IdempotencyKey}' is still in progress. Retry with the same key to get the result. "
+                    + $"You will not be charged again."
             ),
             var answer => answer,
         };
 
-    /// <summary>Asks the payer's channel; no answer in time is a refusal too.</summary>
+    /// <summary>Sends a message to a payer channel and returns the reply. A timeout is returned as a refusal.</summary>
     public Task<object> AskChannelAsync(IPayerChannelMessage message) =>
         AskAsync<ActorKeys.PayerChannels>(message, PaymentTimeout, "This peer has no payment channels, so it can only call free tools.");
 
-    /// <summary>What a provider is known to offer, asked for when its tool of that name is not known; null when it can't be had in time.</summary>
+    /// <summary>
+    /// Returns a provider's capability record, fetching it if the cached record does not list the tool. Returns null if no record is available before the
+    /// deadline.
+    /// </summary>
     public async Task<PeerCapabilities?> RecordAsync(PeerId provider, string tool, CancellationToken deadline)
     {
         if (store.Use(provider)?.Record is { } known)
@@ -96,7 +102,7 @@ internal sealed class InvocationServices(
                 return known;
             }
 
-            // It may have come since.
+            // The tool may have been added since the record was cached.
             store.Forget(provider);
         }
 
@@ -110,7 +116,7 @@ internal sealed class InvocationServices(
         }
     }
 
-    /// <summary>Tells what came of a call of another peer's tool; a peer that keeps no reputations hears nothing.</summary>
+    /// <summary>Reports the outcome of a remote call to the reputation actor, if this peer has one.</summary>
     public void Tell(ReputationCommands.Called called)
     {
         if (registry.TryGet<ActorKeys.Reputation>(out var reputation))
@@ -134,7 +140,7 @@ internal sealed class InvocationServices(
         {
             return new Refusal(
                 ErrorCodes.PaymentPending,
-                $"{message.GetType().Name} was not answered within {timeout.TotalSeconds} seconds; look at the session before you try again."
+                $"{message.GetType().Name} timed out after {timeout.TotalSeconds} seconds. Check the session before you try again."
             );
         }
     }

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>What calls gave, as sessions keep it for whoever repeats them.</summary>
+/// <summary>Converts call results to and from the form that sessions store for idempotent retries.</summary>
 internal static class KeptAnswers
 {
     public static KeptAnswer Of(InvocationResult result) =>

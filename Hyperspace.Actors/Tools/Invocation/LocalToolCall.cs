@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>A call of a tool of this peer: no payment, no wire.</summary>
+/// <summary>A call to one of this peer's own tools. Involves no payment and no RPC.</summary>
 internal sealed class LocalToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, string name)
     : ToolCall(services, command, requestId)
 {
@@ -18,7 +18,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 
     protected override async Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping)
     {
-        // Whoever can repeat a call gets its answer then: the tool runs to its end.
+        // With an idempotency key, the tool runs past the deadline so that a retry can get the result.
         using var whole = CancellationTokenSource.CreateLinkedTokenSource(Command.IdempotencyKey is null ? deadline : stopping);
         whole.CancelAfter(Services.Catalog.FindOwn(name) is { } tool ? Services.Catalog.Runners.For(tool.Provider).LongestRun : ToolLimits.RunTime);
         answer(await RunAsync(whole.Token).ConfigureAwait(false));
@@ -47,7 +47,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         }
     }
 
-    /// <summary>A tool for this peer's own agents reads the caller's folder, when the call names one.</summary>
+    /// <summary>Returns the tool's configuration. A local-only tool reads from the caller's folder if the call specifies one.</summary>
     private string ConfigurationOf(RegisteredTool tool)
     {
         var configuration = tool.Provider.Configuration;

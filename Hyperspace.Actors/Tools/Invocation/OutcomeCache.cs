@@ -10,14 +10,14 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Outcomes of calls that were served, by caller and request id, so that a caller whose stream broke gets the same one
-/// again. Large ones have places of their own, paid and free ones, so that they push out no small ones and nobody pushes out what others
-/// paid for. Bounded by count and bytes, oldest first out; safe for concurrent use.
+/// Caches the outcomes of served calls by caller and request id, so that a caller can retry after a broken connection. Small, large paid and large free
+/// outcomes use separate partitions, so large outcomes cannot evict small ones, and large free outcomes cannot evict paid ones. Each partition is bounded by
+/// count and size and evicts its oldest entry first. This type is thread-safe.
 /// </summary>
-/// <param name="paid">What paid calls gave, in the payments journal; null: in none.</param>
-/// <param name="capacity">Most outcomes in each place.</param>
-/// <param name="maxBytes">Most bytes of those that are not large.</param>
-/// <param name="maxLargeBytes">Most bytes of large ones.</param>
+/// <param name="paid">The outcomes of paid calls in the payments journal, or null to use memory only.</param>
+/// <param name="capacity">The maximum number of outcomes in each partition.</param>
+/// <param name="maxBytes">The maximum total size of small outcomes, in bytes.</param>
+/// <param name="maxLargeBytes">The maximum total size of large paid outcomes, in bytes. Large free outcomes get half as much.</param>
 internal sealed class OutcomeCache(
     PaidOutcomes? paid = null,
     int capacity = 4096,
@@ -25,7 +25,7 @@ internal sealed class OutcomeCache(
     long maxLargeBytes = OutcomeLimits.TotalLargeBytes
 )
 {
-    /// <summary>Outcomes of more bytes are large.</summary>
+    /// <summary>The size in bytes above which an outcome counts as large.</summary>
     public const int Large = OutcomeLimits.LargeBytes;
 
     private readonly Lock _gate = new();
@@ -35,17 +35,17 @@ internal sealed class OutcomeCache(
 
     private sealed record Entry(string Fingerprint, ToolOutcome Outcome, int Bytes);
 
-    /// <summary>What identifies a call's content: the same request id with another is a conflict.</summary>
+    /// <summary>Computes the hash of a call's tool and parameters. Reusing a request id with a different fingerprint is a conflict.</summary>
     public static string FingerprintOf(string tool, string parameters) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{tool}\n{parameters}")));
 
-    /// <summary>An outcome for the payments journal.</summary>
+    /// <summary>Converts an outcome to the form that the payments journal stores.</summary>
     public static PaidOutcome ToKeep(CallKey call, string fingerprint, ToolOutcome outcome) =>
         new(call.Caller, call.RequestId, new KeptOutcome { Fingerprint = fingerprint, Outcome = outcome }.ToByteArray());
 
     /// <summary>
-    /// As <see cref="Find"/>, and looks into the payments journal for what is not in memory, as after a restart. For calls that were paid before: it is
-    /// a query.
+    /// Looks up an outcome like <see cref="Find"/>, falling back to the payments journal, for example after a restart. This method may query the database, so
+    /// use it only for calls that were already paid.
     /// </summary>
     public async Task<(ToolOutcome? Outcome, bool IsConflict)> FindPaidAsync(CallKey call, string fingerprint)
     {
@@ -64,7 +64,7 @@ internal sealed class OutcomeCache(
         return found;
     }
 
-    /// <summary>The kept outcome, and whether the request id was used for something else.</summary>
+    /// <summary>Returns the cached outcome, if any, and whether the request id was used for a different call.</summary>
     public (ToolOutcome? Outcome, bool IsConflict) Find(CallKey call, string fingerprint)
     {
         lock (_gate)
@@ -77,7 +77,7 @@ internal sealed class OutcomeCache(
         }
     }
 
-    /// <summary>Keeps an outcome.</summary>
+    /// <summary>Adds an outcome to the cache.</summary>
     public void Keep(CallKey call, string fingerprint, ToolOutcome outcome, bool isPaid)
     {
         var entry = new Entry(fingerprint, outcome, outcome.CalculateSize());

@@ -6,14 +6,14 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Runs that were paid for: one for each caller and request id, however many calls ask for it at once, and to its end even
-/// when they all go away, so that one payment never buys two runs. Safe for concurrent use.
+/// Deduplicates tool runs by caller and request id, so that one payment never buys two runs. Concurrent calls with the same key share one run, which completes
+/// even if all callers disconnect. This type is thread-safe.
 /// </summary>
-/// <param name="outcomes">Where outcomes are kept.</param>
-/// <param name="time">The clock.</param>
-/// <param name="defect">Notified of a tool that threw, which none should: its call fails like any other.</param>
-/// <param name="capacity">Most runs at once.</param>
-/// <param name="arePaid">Whether they were; runs that only go on until somebody asks again are free.</param>
+/// <param name="outcomes">The cache that stores the outcomes.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="defect">Invoked when a tool throws, which indicates a bug. The call then returns a normal failure.</param>
+/// <param name="capacity">The maximum number of concurrent runs.</param>
+/// <param name="arePaid">Whether the runs are paid. False for free runs that continue only so that a retry can get the result.</param>
 internal sealed class PaidRuns(
     OutcomeCache outcomes,
     TimeProvider time,
@@ -24,22 +24,21 @@ internal sealed class PaidRuns(
 {
     private readonly ConcurrentDictionary<CallKey, (string Fingerprint, Lazy<Task<ToolOutcome>> Outcome)> _running = new();
 
-    /// <summary>True when no further run may begin.</summary>
+    /// <summary>Whether the maximum number of concurrent runs has been reached.</summary>
     public bool IsFull => _running.Count >= capacity;
 
-    /// <summary>True while the request's run goes on.</summary>
+    /// <summary>Returns whether the run for a request is in flight.</summary>
     public bool IsRunning(CallKey call) => _running.ContainsKey(call);
 
     /// <summary>
-    /// The outcome of the request's run, which is begun unless it runs or has ended; null when the request id is of another
-    /// call. Cancelling only ends the wait.
+    /// Returns the outcome of a request's run, starting the run unless it is in flight or finished. Returns null if the request id belongs to a different call.
     /// </summary>
-    /// <param name="call">Who paid, and for what.</param>
-    /// <param name="fingerprint">What identifies the call's content.</param>
+    /// <param name="call">The caller and request id.</param>
+    /// <param name="fingerprint">The hash of the call's tool and parameters.</param>
     /// <param name="run">Runs the tool.</param>
-    /// <param name="ended">Notified when there is an outcome, before anyone gets it.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <param name="longest">When the run is ended; <see cref="ToolLimits.RunTime"/> unless given.</param>
+    /// <param name="ended">Invoked with the outcome before any caller receives it.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the run.</param>
+    /// <param name="longest">The maximum duration of the run. The default is <see cref="ToolLimits.RunTime"/>.</param>
     public Task<ToolOutcome?> JoinAsync(
         CallKey call,
         string fingerprint,
@@ -49,13 +48,13 @@ internal sealed class PaidRuns(
         TimeSpan? longest = null
     ) => JoinAsync(call, fingerprint, run, Task.FromResult, ended, cancellationToken, longest);
 
-    /// <param name="call">As above.</param>
-    /// <param name="fingerprint">As above.</param>
-    /// <param name="run">As above.</param>
-    /// <param name="finish">Makes of the run's outcome what is kept and told, as when a failed one is given back.</param>
-    /// <param name="ended">As above.</param>
-    /// <param name="cancellationToken">As above.</param>
-    /// <param name="longest">As above.</param>
+    /// <param name="call">The caller and request id.</param>
+    /// <param name="fingerprint">The hash of the call's tool and parameters.</param>
+    /// <param name="run">Runs the tool.</param>
+    /// <param name="finish">Transforms the outcome before it is cached and returned, for example to refund a failed call.</param>
+    /// <param name="ended">Invoked with the outcome before any caller receives it.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the run.</param>
+    /// <param name="longest">The maximum duration of the run. The default is <see cref="ToolLimits.RunTime"/>.</param>
     /// <inheritdoc cref="JoinAsync(CallKey, string, Func{CancellationToken, Task{ToolOutcome}}, Action{ToolOutcome}, CancellationToken, TimeSpan?)"/>
     public async Task<ToolOutcome?> JoinAsync(
         CallKey call,
@@ -83,7 +82,7 @@ internal sealed class PaidRuns(
     {
         try
         {
-            // One that ended between a caller's look and its turn here is in the cache by now.
+            // An earlier run may have finished since the caller checked the cache.
             if (outcomes.Find(call, fingerprint).Outcome is { } kept)
             {
                 return kept;
@@ -109,12 +108,12 @@ internal sealed class PaidRuns(
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
-            return new ToolOutcome { Ok = false, Error = $"{ErrorCodes.Timeout}: The tool did not end within {longest.TotalMinutes:0} minutes." };
+            return new ToolOutcome { Ok = false, Error = $"{ErrorCodes.Timeout}: The tool did not finish within {longest.TotalMinutes:0} minutes." };
         }
         catch (Exception e) when (defect is not null)
         {
             defect(e);
-            return new ToolOutcome { Ok = false, Error = $"{ErrorCodes.Internal}: The tool failed in a way that is a defect of its peer." };
+            return new ToolOutcome { Ok = false, Error = $"{ErrorCodes.Internal}: The tool failed because of an internal error on the provider." };
         }
     }
 }

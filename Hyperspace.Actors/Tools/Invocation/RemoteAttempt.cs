@@ -13,13 +13,13 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>What one rpc call to a provider came to. At most one of challenge, outcome, refused and failure is set.</summary>
-/// <param name="Receipt">The provider's word that it took the voucher; may come without an outcome.</param>
-/// <param name="Challenge">It wants to be paid first.</param>
-/// <param name="Outcome">It ran the tool.</param>
-/// <param name="Refused">It refuses.</param>
-/// <param name="Failure">The call broke.</param>
-/// <param name="Proof">The provider's signed receipt of the call, unverified.</param>
+/// <summary>The result of one RPC call to a provider. At most one of the challenge, outcome, refusal and failure is set.</summary>
+/// <param name="Receipt">The provider's confirmation that it accepted the voucher. May be present without an outcome.</param>
+/// <param name="Challenge">The provider's request for payment.</param>
+/// <param name="Outcome">The outcome, if the provider ran the tool.</param>
+/// <param name="Refused">The provider's refusal of the call.</param>
+/// <param name="Failure">The transport, protocol or timeout error that interrupted the call.</param>
+/// <param name="Proof">The provider's signed receipt for the call, not yet verified.</param>
 internal sealed record RemoteAttempt(
     PaymentReceipt? Receipt,
     PaymentRequired? Challenge,
@@ -29,8 +29,8 @@ internal sealed record RemoteAttempt(
     byte[]? Proof = null
 )
 {
-    // Said before the voucher was looked at, or because it can't count. A stale voucher is not among them: the payee has
-    // accepted more than this peer knows, and its standing says how much.
+    // These codes mean that the voucher was either not examined or invalid. A stale voucher is excluded: the payee has accepted more than this peer has
+    // recorded, and the channel's standing reports how much.
     private static readonly FrozenSet<string> NothingTaken = FrozenSet.ToFrozenSet(
         [
             ErrorCodes.PaymentBadSignature,
@@ -41,23 +41,23 @@ internal sealed record RemoteAttempt(
             ErrorCodes.ToolNotFound,
             ErrorCodes.InvalidParams,
             ErrorCodes.PriceChanged,
-            // It stops.
+            // The provider is shutting down.
             ErrorCodes.PeerUnreachable,
         ],
         StringComparer.Ordinal
     );
 
-    /// <summary>The call never left this peer, so the provider has neither run the tool nor been paid.</summary>
+    /// <summary>Whether the call was never sent, so that the provider neither ran the tool nor was paid.</summary>
     public bool IsUnsent { get; init; }
 
-    /// <summary>What became of the voucher that went with the call, as far as the answer tells.</summary>
+    /// <summary>The outcome of the voucher sent with the call, as far as the response shows.</summary>
     public PaymentOutcome Payment =>
         Receipt is not null ? PaymentOutcome.Accepted
         : IsUnsent ? PaymentOutcome.Refused
         : Refused is { } refused && NothingTaken.Contains(refused.Code) ? PaymentOutcome.Refused
         : PaymentOutcome.Unknown;
 
-    /// <summary>Whether the provider did what it was asked; null when that is not its doing, as when it refused the call.</summary>
+    /// <summary>Whether the provider served the call successfully, or null if the outcome does not reflect on the provider, as with a refused call.</summary>
     public bool? WentWell =>
         this switch
         {
@@ -66,7 +66,7 @@ internal sealed record RemoteAttempt(
             _ => null,
         };
 
-    /// <summary>Why there is no outcome.</summary>
+    /// <summary>Returns the refusal that explains why the attempt has no outcome.</summary>
     public Refusal WhyNot(string otherwise) =>
         Failure
         ?? (
@@ -75,7 +75,7 @@ internal sealed record RemoteAttempt(
                 : new Refusal(ErrorCodes.PeerUnreachable, otherwise)
         );
 
-    /// <summary>Calls the provider once, telling of its receipt as soon as it comes.</summary>
+    /// <summary>Calls the provider once and invokes the callback as soon as the payment receipt arrives.</summary>
     public static async Task<RemoteAttempt> MakeAsync(
         IRpc rpc,
         PeerId provider,
@@ -94,12 +94,12 @@ internal sealed record RemoteAttempt(
                 var frame = ToolInvocationFrame.Parser.ParseFrom(bytes.Span);
                 if (frame.PaymentAccepted is { } receipt && request.Voucher is { } sent && !IsReceiptOf(receipt, request.RequestId, sent))
                 {
-                    return attempt with { Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider's receipt is not of the voucher that it was sent.") };
+                    return attempt with { Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider's receipt does not match the voucher that was sent.") };
                 }
 
                 attempt = frame.FrameCase switch
                 {
-                    // The first word counts: a provider cannot take it back.
+                    // The first challenge, outcome or refusal is final. Later frames cannot override it.
                     _ when attempt is not { Challenge: null, Outcome: null, Refused: null } => attempt,
                     ToolInvocationFrame.FrameOneofCase.PaymentRequired => attempt with { Challenge = frame.PaymentRequired },
                     ToolInvocationFrame.FrameOneofCase.PaymentAccepted when request.Voucher is not null => attempt with
@@ -120,21 +120,21 @@ internal sealed record RemoteAttempt(
             return attempt is { Challenge: null, Outcome: null, Refused: null }
                 ? attempt with
                 {
-                    Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider ended the call without an outcome."),
+                    Failure = new Refusal(ErrorCodes.PeerUnreachable, "The provider closed the call without returning a result."),
                 }
                 : attempt;
         }
         catch (RpcException e)
         {
-            return attempt with { Failure = new Refusal(CodeOf(e.Status), $"The provider gave no outcome: {e.Message}"), IsUnsent = e.IsUnsent };
+            return attempt with { Failure = new Refusal(CodeOf(e.Status), $"The provider returned no result: {e.Message}"), IsUnsent = e.IsUnsent };
         }
         catch (InvalidProtocolBufferException e)
         {
-            return attempt with { Failure = new Refusal(ErrorCodes.PeerUnreachable, $"The provider's answer is not of the protocol: {e.Message}") };
+            return attempt with { Failure = new Refusal(ErrorCodes.PeerUnreachable, $"The provider sent a malformed response: {e.Message}") };
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
-            return attempt with { Failure = new Refusal(ErrorCodes.Timeout, "The provider did not answer before the deadline; give it a larger timeoutMs.") };
+            return attempt with { Failure = new Refusal(ErrorCodes.Timeout, "The provider did not respond before the deadline. Increase timeoutMs.") };
         }
     }
 
@@ -149,7 +149,9 @@ internal sealed record RemoteAttempt(
             _ => ErrorCodes.PeerUnreachable,
         };
 
-    /// <summary>A voucher that is sent again may have others above it by now.</summary>
+    /// <summary>
+    /// Returns whether a receipt matches the voucher that was sent. The accepted amount may be higher, because later vouchers can be accepted before a retry.
+    /// </summary>
     private static bool IsReceiptOf(PaymentAccepted receipt, string requestId, Voucher sent) =>
         receipt.ChannelId.Equals(sent.ChannelId)
         && receipt.RequestId == requestId

@@ -12,13 +12,13 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// A call of another peer's tool. A priced one is reserved, then paid by a voucher that goes with the call; a price that
-/// isn't known yet comes with the provider's challenge. What became of every voucher is told to its channel.
+/// A call to another peer's tool. For a priced tool, the price is reserved in the session and a voucher is sent with the call. If the price is not known in
+/// advance, it comes from the provider's payment challenge. The outcome of every voucher is reported to its channel.
 /// </summary>
 internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, PeerId provider, string name)
     : ToolCall(services, command, requestId)
 {
-    private const string NoOutcome = "The provider gave no outcome.";
+    private const string NoOutcome = "The provider returned no result.";
     private Task<object>? _reported;
     private bool _hasAskedAgain;
 
@@ -38,7 +38,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
 
         if (definition is { Streams: true })
         {
-            answer(await RefuseTracedAsync(new Refusal(ErrorCodes.InvalidParams, $"'{name}' streams; call it with tool.stream.")).ConfigureAwait(false));
+            answer(await RefuseTracedAsync(new Refusal(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream.")).ConfigureAwait(false));
             return;
         }
 
@@ -72,11 +72,11 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             return;
         }
 
-        // Whatever its record said, it did not say this.
+        // The cached record is stale: it did not lead this peer to expect a challenge.
         Services.Store.Forget(provider);
         if (PriceOf(challenge) is not { } price)
         {
-            var wrong = new Refusal(ErrorCodes.PaymentRequired, "The provider asks for a payment but not on terms that can be met; choose another provider.");
+            var wrong = new Refusal(ErrorCodes.PaymentRequired, "The provider requires payment, but its terms are invalid. Choose another provider.");
             answer(await ReleaseAsync(wrong).ConfigureAwait(false));
             return;
         }
@@ -86,7 +86,10 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         await PayAndCallAsync(price, challenge.Terms, challenge.Binding, answer, deadline, stopping).ConfigureAwait(false);
     }
 
-    /// <summary>Releases an unpaid call that gave no outcome: unless the provider refused it, nobody here knows whether the tool ran.</summary>
+    /// <summary>
+    /// Releases the reservation of an unpaid call that returned no outcome. The tool may have run, unless the provider refused the call or the call was never
+    /// sent.
+    /// </summary>
     private Task<Refusal> ReleaseBrokenAsync(RemoteAttempt attempt)
     {
         var (why, mayHaveRun) = (attempt.WhyNot(NoOutcome), attempt is { Refused: null, IsUnsent: false });
@@ -122,7 +125,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         {
             if (signed is Refusal { Code: ErrorCodes.PaymentPending } pending)
             {
-                // Nobody knows whether a voucher was signed; it never left this peer.
+                // A voucher may have been signed, but it was never sent.
                 answer(pending);
                 await ReportPaymentAsync(key, PaymentOutcome.Refused).ConfigureAwait(false);
                 await ReleaseAsync(pending).ConfigureAwait(false);
@@ -130,7 +133,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             }
 
             answer(
-                await ReleaseAsync(signed as Refusal ?? new Refusal(ErrorCodes.Internal, $"The channel answered with {signed.GetType().Name}."))
+                await ReleaseAsync(signed as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {signed.GetType().Name}."))
                     .ConfigureAwait(false)
             );
             return;
@@ -146,7 +149,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         var attempt = await AttemptAsync(voucher, price, deadline).ConfigureAwait(false);
         if (attempt.Refused is not null)
         {
-            // A refusal may mean that the price changed since its record was made.
+            // A refusal may mean that the price changed after the record was cached.
             Services.Store.Forget(provider);
         }
 
@@ -180,11 +183,11 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
                 return;
             }
 
-            // Served without taking the payment, because the tool has become free, say.
+            // The provider may serve the call without accepting the payment, for example if the tool is now free.
             answer(
                 attempt.Outcome is { } gift
                     ? await CommitAsync(ToolRun.Of(gift), Amount.Zero(price.Currency), receipt: null).ConfigureAwait(false)
-                    : await ReleaseAsync(attempt.WhyNot("The provider did not take the payment.")).ConfigureAwait(false)
+                    : await ReleaseAsync(attempt.WhyNot("The provider did not accept the payment.")).ConfigureAwait(false)
             );
             return;
         }
@@ -195,19 +198,19 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             answer(
                 new Refusal(
                     ErrorCodes.PaymentPending,
-                    $"The call broke off and the provider can't be asked whether it took the payment of {price}; "
-                        + $"the amount stays reserved until it can. {attempt.WhyNot("").Message}"
+                    $"The call was interrupted, and it is unknown whether the provider accepted the payment of {price}. "
+                        + $"The amount stays reserved until the provider can be reached. {attempt.WhyNot("").Message}"
                 )
             );
             var resolved = await ResolveLaterAsync(key, stopping).ConfigureAwait(false);
             _ =
                 resolved.Outcome == PaymentOutcome.Accepted
                     ? await CommitPaidAsync(attempt with { Outcome = null }, resolved).ConfigureAwait(false)
-                    : await ReleaseAsync(attempt.WhyNot("The provider did not take the payment.")).ConfigureAwait(false);
+                    : await ReleaseAsync(attempt.WhyNot("The provider did not accept the payment.")).ConfigureAwait(false);
             return;
         }
 
-        // Paid, but the outcome was lost on the way: the same request with the same voucher is not charged again.
+        // The call was paid but the outcome was lost. Retrying with the same request id and voucher is not charged again.
         if (attempt.Outcome is null && Left > TimeSpan.Zero && !deadline.IsCancellationRequested && attempt.Refused is null)
         {
             var again = await AttemptAsync(voucher, price, deadline, retry: true).ConfigureAwait(false);
@@ -224,7 +227,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         answer(await CommitPaidAsync(attempt, await TakeRefundAsync(key, attempt.Outcome).ConfigureAwait(false) ?? payment).ConfigureAwait(false));
     }
 
-    /// <summary>Takes back what the provider gives back for a failed call; null when that is nothing.</summary>
+    /// <summary>Applies the provider's refund for a failed call to the channel. Returns null if there is no valid refund.</summary>
     private async Task<PaymentStatus?> TakeRefundAsync(ChannelKey key, ToolOutcome? outcome)
     {
         if (outcome is not { Ok: false, Refund: { IsEmpty: false } refund })
@@ -237,22 +240,25 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     }
 
     /// <summary>
-    /// Commits what a paid call came to. After a failed one that was not given back the payee is asked once more: word of it may have been
-    /// lost.
+    /// Commits a paid call to the session. If the call failed without a refund, the payee is queried again later, because the refund may have been lost in
+    /// transit.
     /// </summary>
     private async Task<object> CommitPaidAsync(RemoteAttempt attempt, PaymentStatus payment)
     {
         var (run, back) = (attempt.Outcome is { } outcome ? ToolRun.Of(outcome) : Lost(attempt), payment.Refunded);
-        run = back.IsZero ? run : run with { Error = $"{run.Error} {back} was given back." };
+        run = back.IsZero ? run : run with { Error = $"{run.Error} {back} was refunded." };
         var committed = await CommitAsync(run, payment.Cost, attempt.Receipt, mayBeRefunded: !run.Ok && back.IsZero, isLost: attempt.Outcome is null)
             .ConfigureAwait(false);
         return committed is InvocationResult result ? result with { Refunded = back } : committed;
     }
 
-    /// <summary>On what terms the call may be paid anew, by the provider's record of now; null when that would change nothing. Once a call.</summary>
-    /// <param name="price">What it was called for.</param>
-    /// <param name="maySame">The channel has learnt that it had paid more, as after a backup was restored: the same price may do.</param>
-    /// <param name="deadline">Ends it.</param>
+    /// <summary>Reads the provider's current terms so that the payment can be retried, at most once per call. Returns null if a retry would not help.</summary>
+    /// <param name="price">The price used in the failed attempt.</param>
+    /// <param name="maySame">
+    /// Whether a retry at the same price can succeed. True when the channel has learned of payments missing from its journal, for example after a restore from
+    /// backup.
+    /// </param>
+    /// <param name="deadline">Canceled at the call's deadline.</param>
     private async Task<(Amount Price, PaymentTerms Terms, IdentityBinding Binding)?> NewTermsAsync(Amount price, bool maySame, CancellationToken deadline)
     {
         if (_hasAskedAgain)
@@ -276,7 +282,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         Voucher? voucher = null;
         if (known is { ChannelKey: null, Answer: not null })
         {
-            // It ended, and no payment would keep the provider from running it again.
+            // The call finished and was free, so no payment would stop the provider from running it again.
             return AlreadyServed(known);
         }
 
@@ -302,15 +308,15 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         {
             return new Refusal(
                 ErrorCodes.Timeout,
-                $"{MadeBefore(known)}, and its provider is too busy, or about to stop, and can't give the answer just now. "
-                    + "Repeat it with the same key; it is not paid again."
+                $"{MadeBefore(known)}, but the provider is busy or shutting down and cannot return the result now. Retry with the same key. "
+                    + $"You will not be charged again."
             );
         }
 
         return attempt.Failure is { } failure
             ? failure with
             {
-                Message = $"{MadeBefore(known)}, and its answer did not come. Repeat it with the same key; it is not paid again. {failure.Message}",
+                Message = $"{MadeBefore(known)}, but its result could not be retrieved. Retry with the same key. You will not be charged again. {failure.Message}",
             }
             : AlreadyServed(known);
     }
@@ -330,14 +336,14 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             },
             price.Currency,
             Left,
-            // Reported at once, so that the channel's next voucher need not wait for this tool.
+            // Report immediately, so that the channel's next voucher does not wait for this tool to finish.
             () => _reported ??= retry ? null : ReportPaymentAsync(KeyOf(price.Currency), PaymentOutcome.Accepted),
             deadline
         );
 
     private void ReportOutcome(RemoteAttempt attempt, Amount? paid)
     {
-        // Whoever takes the money and refuses did not do what it was paid for.
+        // A provider that accepts the payment and then refuses the call counts as failed.
         if ((attempt.WentWell ?? (paid is null ? (bool?)null : false)) is { } ok)
         {
             Services.Tell(
@@ -358,13 +364,13 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
     {
         var why = attempt.WhyNot(NoOutcome);
         var again = Command.IdempotencyKey is null ? "" : " " + WhatNow;
-        return ToolRun.Failure(why.Code, $"The provider took the payment, but its outcome was lost. {why.Message}{again}");
+        return ToolRun.Failure(why.Code, $"The provider accepted the payment, but the result was lost. {why.Message}{again}");
     }
 
     private static Refusal AskedFor(Amount price) =>
-        new(ErrorCodes.PaymentRequired, $"The provider asks for {price}; the next step tells whether it was paid.");
+        new(ErrorCodes.PaymentRequired, $"The provider requires a payment of {price}. The next trace step shows whether it was paid.");
 
-    /// <summary>What a challenge asks for; null when that can't be paid.</summary>
+    /// <summary>Returns the price in a payment challenge, or null if the challenge is invalid.</summary>
     private static Amount? PriceOf(PaymentRequired challenge) =>
         challenge is { PriceMicro: > 0 and <= Amount.MaxMicroUnits, Terms: not null, Binding: not null }
         && Currency.TryParse(challenge.Currency, out var currency)

@@ -15,8 +15,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// A stream of another peer's tool, paid by the token. What it may cost is set aside in the session; what it has cost by the
-/// provider's word is committed at its end: no less than the tokens that came, no more than it was allowed.
+/// A streaming call to another peer's tool, paid per token. The maximum cost is reserved in the session. When the stream ends, the cost that the provider
+/// reports is committed, clamped between the cost of the received tokens and the authorized amount.
 /// </summary>
 internal sealed class RemoteToolStream(
     InvocationServices services,
@@ -27,7 +27,7 @@ internal sealed class RemoteToolStream(
     IActorRef replyTo
 ) : ToolStreamCall(services, command, requestId, replyTo)
 {
-    private static readonly Refusal NobodyReads = new(ErrorCodes.Timeout, "Nobody takes the stream any more.");
+    private static readonly Refusal NobodyReads = new(ErrorCodes.Timeout, "The client stopped reading the stream.");
 
     private bool _hasAskedAgain;
     private long _total;
@@ -43,7 +43,7 @@ internal sealed class RemoteToolStream(
         {
             answer(
                 await RefuseTracedAsync(
-                        new Refusal(ErrorCodes.ToolNotFound, $"The provider is not known to offer '{name}', or cannot be reached; discover the tool again.")
+                        new Refusal(ErrorCodes.ToolNotFound, $"Tool '{name}' was not found, or its provider is unreachable. Discover the tool again.")
                     )
                     .ConfigureAwait(false)
             );
@@ -51,10 +51,10 @@ internal sealed class RemoteToolStream(
         }
 
         var objection =
-            !tool.Streams ? new Refusal(ErrorCodes.InvalidParams, $"'{name}' answers in one piece; call it with tool.invoke.")
+            !tool.Streams ? new Refusal(ErrorCodes.InvalidParams, $"'{name}' is not a streaming tool. Call it with tool.invoke.")
             : Services.Catalog.Schemas.Check(tool.InputSchema, Command.Params) is { } invalid ? invalid
             : tool.Price.Currency != Terms.MaxCost.Currency
-                ? new Refusal(ErrorCodes.InvalidAmount, $"The tool is priced in {tool.Price.Currency}; give maxCost in it.")
+                ? new Refusal(ErrorCodes.InvalidAmount, $"The tool is priced in {tool.Price.Currency}. Specify maxCost in that currency.")
             : null;
         if (objection is not null)
         {
@@ -73,7 +73,7 @@ internal sealed class RemoteToolStream(
         else
         {
             answer(
-                await RefuseTracedAsync(new Refusal(ErrorCodes.PaymentRequired, "The provider's record does not say how it is paid; discover the tool again."))
+                await RefuseTracedAsync(new Refusal(ErrorCodes.PaymentRequired, "The provider's capability record has no payment terms. Discover the tool again."))
                     .ConfigureAwait(false)
             );
         }
@@ -134,12 +134,12 @@ internal sealed class RemoteToolStream(
         {
             if (begun is Refusal { Code: ErrorCodes.PaymentPending })
             {
-                // Nobody knows whether a voucher was signed; it never left this peer.
+                // A voucher may have been signed, but it was never sent.
                 await Services.AskChannelAsync(new PayerChannelCommands.ReportOutcome(key, RequestId, PaymentOutcome.Refused)).ConfigureAwait(false);
             }
 
             answer(
-                await ReleaseAsync(begun as Refusal ?? new Refusal(ErrorCodes.Internal, $"The channel answered with {begun.GetType().Name}."))
+                await ReleaseAsync(begun as Refusal ?? new Refusal(ErrorCodes.Internal, $"Unexpected reply from the payment channel: {begun.GetType().Name}."))
                     .ConfigureAwait(false)
             );
             return;
@@ -157,7 +157,7 @@ internal sealed class RemoteToolStream(
         var error = await ReadAsync(request, tool, payment, deadline).ConfigureAwait(false);
         await payment.EndAsync().ConfigureAwait(false);
 
-        // Tokens that were paid and lost on the way are among what was charged; if the stream broke, the provider's journal is asked.
+        // The charge includes tokens that were paid for but lost in transit. If the stream was interrupted, the provider's journal determines the cost.
         var status = await Services
             .AskChannelAsync(
                 _chargedMicro is { } charged
@@ -173,7 +173,7 @@ internal sealed class RemoteToolStream(
         {
             if (error is { Code: ErrorCodes.PriceChanged } && known.Cost.IsZero && !_hasAskedAgain)
             {
-                // Its record is asked for again, and says what the tool costs now.
+                // Retry once. The provider's record is fetched again and has the current price.
                 _hasAskedAgain = true;
                 _chargedMicro = null;
                 await ReleaseAsync(error).ConfigureAwait(false);
@@ -195,8 +195,8 @@ internal sealed class RemoteToolStream(
         answer(
             new Refusal(
                 ErrorCodes.PaymentPending,
-                $"The stream broke off after {_total} tokens, and the provider can't be asked what it has charged; "
-                    + $"{Terms.MaxCost} stays reserved until it can. {error?.Message}"
+                $"The stream was interrupted after {_total} tokens, and the amount charged is unknown. "
+                    + $"{Terms.MaxCost} stays reserved until the provider can be reached. {error?.Message}"
             )
         );
         var (cost, receipt) = ((await ResolveLaterAsync(key, stopping).ConfigureAwait(false)).Cost, payment.Receipts.Best);
@@ -204,7 +204,7 @@ internal sealed class RemoteToolStream(
         await CommitStreamAsync(Text(error), cost).ConfigureAwait(false);
     }
 
-    /// <summary>Reads the stream to its end; returns why it broke, or null.</summary>
+    /// <summary>Reads the stream to its end. Returns the error that ended the stream, or null on success.</summary>
     private async Task<Refusal?> ReadAsync(ToolStreamRequest request, ToolDefinition tool, StreamPayment? payment, CancellationToken deadline)
     {
         try
@@ -225,7 +225,7 @@ internal sealed class RemoteToolStream(
                         break;
                     case ToolStreamFrame.FrameOneofCase.VoucherNeeded when payment is not null && frame.VoucherNeeded.LimitMicro > payment.Allowed.MicroUnits:
                         payment.Receipts.Offer(frame.VoucherNeeded.ServiceReceipt);
-                        return new Refusal(ErrorCodes.BudgetExceeded, $"The stream has come to its maxCost of {Terms.MaxCost}; give the next one more.");
+                        return new Refusal(ErrorCodes.BudgetExceeded, $"The stream reached its maxCost of {Terms.MaxCost}. Increase maxCost for the next stream.");
                     case ToolStreamFrame.FrameOneofCase.Ended:
                         _chargedMicro = frame.Ended.CostMicro;
                         payment?.Receipts.Offer(frame.Ended.ServiceReceipt);
@@ -236,22 +236,22 @@ internal sealed class RemoteToolStream(
                         return new Refusal(frame.Refused.Code.Length is > 0 and <= 64 ? frame.Refused.Code : ErrorCodes.ToolFailed, Cut(frame.Refused.Message));
                     case ToolStreamFrame.FrameOneofCase.PaymentRequired:
                         Services.Store.Forget(provider);
-                        return new Refusal(ErrorCodes.PaymentRequired, "The provider asks for a payment that its record did not; discover the tool again.");
+                        return new Refusal(ErrorCodes.PaymentRequired, "The provider requires a payment that its capability record does not list. Discover the tool again.");
                     default:
-                        // Vouchers are on their way, or a frame of a later version.
+                        // Either the requested vouchers are already in flight, or the frame is from a later protocol version.
                         break;
                 }
             }
 
-            return new Refusal(ErrorCodes.PeerUnreachable, "The provider ended the stream without saying how it ended.");
+            return new Refusal(ErrorCodes.PeerUnreachable, "The provider closed the stream without a final status.");
         }
         catch (RpcException e)
         {
-            return deadline.IsCancellationRequested ? TimedOut("The stream") : new Refusal(ErrorCodes.PeerUnreachable, $"The stream broke: {e.Message}");
+            return deadline.IsCancellationRequested ? TimedOut("The stream") : new Refusal(ErrorCodes.PeerUnreachable, $"The stream was interrupted: {e.Message}");
         }
         catch (InvalidProtocolBufferException e)
         {
-            return new Refusal(ErrorCodes.PeerUnreachable, $"The provider's answer is not of the protocol: {e.Message}");
+            return new Refusal(ErrorCodes.PeerUnreachable, $"The provider sent a malformed response: {e.Message}");
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
@@ -275,8 +275,8 @@ internal sealed class RemoteToolStream(
     }
 
     /// <summary>
-    /// Tells what came of the stream, unless that is not the provider's doing. Whoever was paid and gave no token did not do what it was
-    /// paid for.
+    /// Reports the stream's outcome for the provider's reputation, unless the outcome does not reflect on the provider. A provider that was paid but sent no
+    /// tokens counts as failed.
     /// </summary>
     private void ReportOutcome(Refusal? error, Amount cost, byte[]? receipt)
     {
@@ -291,7 +291,7 @@ internal sealed class RemoteToolStream(
         }
     }
 
-    /// <summary>What the provider said of the channel with its last tokens; null when nothing was paid, or that can't be.</summary>
+    /// <summary>Creates a receipt from the channel balances in the last token frame. Returns null if nothing was paid or the balances are invalid.</summary>
     private PaymentReceipt? ReceiptOf(Voucher first, Amount cost) =>
         cost.IsZero || _last is not { AcceptedMicro: <= Amount.MaxMicroUnits } last || last.SpentMicro > last.AcceptedMicro
             ? null
@@ -302,7 +302,7 @@ internal sealed class RemoteToolStream(
                 new Amount(last.SpentMicro, cost.Currency)
             );
 
-    /// <summary>A tool's error, which begins with its code.</summary>
+    /// <summary>Converts a tool's error string, which starts with an error code, to a refusal.</summary>
     private static Refusal FailureOf(string error) =>
         error.StartsWith($"{ErrorCodes.ToolFailed}: ", StringComparison.Ordinal)
             ? new Refusal(ErrorCodes.ToolFailed, error[(ErrorCodes.ToolFailed.Length + 2)..])

@@ -1,19 +1,19 @@
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// How much of large answers is on its way to callers, who may read slowly or not at all. Over a limit further calls are refused
-/// before anything is run or paid, so that answers that nobody reads can't fill this process's memory. Safe for concurrent use.
+/// Limits the total size of large responses in flight, so that callers that read slowly or not at all cannot exhaust this process's memory. Above the limit,
+/// new calls are refused before anything is run or paid. This type is thread-safe.
 /// </summary>
 internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long maxBytesPerCaller = 64 * 1024 * 1024)
 {
-    /// <summary>Fewer bytes are not counted.</summary>
+    /// <summary>The minimum size of a tracked response, in bytes.</summary>
     public const int Large = 64 * 1024;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _callers = new(StringComparer.Ordinal);
     private long _bytes;
 
-    /// <summary>True when this caller may ask for nothing more until answers have arrived.</summary>
+    /// <summary>Returns whether the caller's new calls must be refused until pending responses are delivered.</summary>
     public bool IsFullFor(string caller)
     {
         lock (_gate)
@@ -22,7 +22,7 @@ internal sealed class ResponseBudget(long maxBytes = 256 * 1024 * 1024, long max
         }
     }
 
-    /// <summary>Counts an answer until it is disposed of; null when it is too small to matter.</summary>
+    /// <summary>Counts a response against the budget until the returned object is disposed. Returns null if the response is too small to track.</summary>
     public IDisposable? Count(string caller, int bytes)
     {
         if (bytes < Large)

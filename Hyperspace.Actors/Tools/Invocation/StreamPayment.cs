@@ -11,15 +11,15 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Pays for one stream ahead of its tokens: vouchers leave while tokens come, so that no token waits for a round trip, and
-/// never for more than the tokens ahead or the stream's limit. Used by one task; vouchers on the way are awaited at the end.
+/// Prepays one stream. Vouchers are sent while tokens arrive, so that no token waits for a round trip. Payment never exceeds the tokens-ahead window or the
+/// stream's maximum cost. Use an instance from one task only, and await its in-flight vouchers at the end.
 /// </summary>
-/// <param name="services">The channel and the network.</param>
-/// <param name="channelKey">Which channel pays.</param>
-/// <param name="requestId">The stream.</param>
-/// <param name="provider">Who is paid.</param>
-/// <param name="tool">What its tokens cost.</param>
-/// <param name="terms">Limit, tokens ahead and tokens for each voucher.</param>
+/// <param name="services">The services that provide the channel and the network.</param>
+/// <param name="channelKey">The channel to pay from.</param>
+/// <param name="requestId">The stream's request id.</param>
+/// <param name="provider">The provider to pay.</param>
+/// <param name="tool">The tool, which defines the token price.</param>
+/// <param name="terms">The stream's maximum cost, tokens ahead and tokens per voucher.</param>
 internal sealed class StreamPayment(
     InvocationServices services,
     ChannelKey channelKey,
@@ -29,33 +29,33 @@ internal sealed class StreamPayment(
     ToolCommands.Stream terms
 ) : IDisposable
 {
-    // Each is a call that the provider answers once it has journalled the voucher.
+    // Each voucher is an RPC call that completes after the provider has persisted the voucher.
     private const int MaxOnTheWay = 32;
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(20);
     private readonly SemaphoreSlim _onTheWay = new(MaxOnTheWay);
     private readonly List<Task> _sending = [];
     private long _paidTokens;
 
-    /// <summary>What the stream may cost by the vouchers so far.</summary>
+    /// <summary>The total amount that the vouchers signed so far authorize for the stream.</summary>
     public Amount Allowed { get; private set; } = Amount.Zero(tool.Price.Currency);
 
     /// <summary>The provider's receipts.</summary>
     public StreamReceipts Receipts { get; } = new(provider, new(services.Catalog.Self.ToString()), requestId, terms.MaxCost, services.Peer.Time);
 
-    /// <summary>Vouchers signed, the first included.</summary>
+    /// <summary>The number of vouchers signed, including the first.</summary>
     public long Vouchers { get; private set; }
 
-    /// <summary>Why a voucher was not taken; the stream cannot go on.</summary>
+    /// <summary>The reason that a voucher failed, or null if none failed. The stream cannot continue after a failure.</summary>
     public Refusal? Failure { get; private set; }
 
-    /// <summary>Opens the channel if need be and signs the first voucher; a <see cref="Refusal"/> when there is none.</summary>
+    /// <summary>Opens the channel if necessary and signs the first voucher. Returns a <see cref="Refusal"/> if no voucher was signed.</summary>
     public async Task<object> BeginAsync(PaymentTerms payment, IdentityBinding binding)
     {
         _paidTokens = Payable(terms.TokensAhead);
         var first = tool.CostOf(_paidTokens);
         if (first.IsZero)
         {
-            return new Refusal(ErrorCodes.BudgetExceeded, $"One token costs more than the {terms.MaxCost} that the stream may cost; give it a larger maxCost.");
+            return new Refusal(ErrorCodes.BudgetExceeded, $"One token costs more than the stream's maxCost of {terms.MaxCost}. Increase maxCost.");
         }
 
         var signed = await services
@@ -65,7 +65,7 @@ internal sealed class StreamPayment(
         return signed;
     }
 
-    /// <summary>Tokens have come: signs and sends vouchers for as many more.</summary>
+    /// <summary>Signs and sends vouchers to keep the payment ahead of the received tokens.</summary>
     public async Task PayAheadAsync(long received, CancellationToken cancellationToken)
     {
         var target = Payable(received + terms.TokensAhead);
@@ -88,7 +88,7 @@ internal sealed class StreamPayment(
         }
     }
 
-    /// <summary>Waits for the vouchers on the way.</summary>
+    /// <summary>Waits for all in-flight vouchers.</summary>
     public Task EndAsync() => Task.WhenAll(_sending);
 
     public void Dispose() => _onTheWay.Dispose();
@@ -99,7 +99,7 @@ internal sealed class StreamPayment(
         {
             if (await services.AskChannelAsync(new MeteringCommands.Raise(channelKey, requestId, by)).ConfigureAwait(false) is not VoucherSigned signed)
             {
-                Failure ??= new Refusal(ErrorCodes.PaymentInsufficient, "The channel signs no further voucher for this stream.");
+                Failure ??= new Refusal(ErrorCodes.PaymentInsufficient, "The payment channel could not sign another voucher for this stream.");
                 return;
             }
 
@@ -114,16 +114,16 @@ internal sealed class StreamPayment(
             Receipts.Offer(reply.Accepted?.ServiceReceipt ?? ByteString.Empty);
             if (reply.Accepted is null && reply.RefusedCode != ErrorCodes.Conflict)
             {
-                // A conflict: the stream ended while the voucher was on its way, and its own frames say how.
+                // Conflicts are ignored: the stream ended while the voucher was in flight, and its frames report the outcome.
                 Failure ??= new Refusal(
                     ErrorCodes.ChannelRefused,
-                    $"The provider does not take a voucher for this stream: {CutText.ToLength(reply.RefusedMessage, 500)}"
+                    $"The provider rejected a voucher for this stream: {CutText.ToLength(reply.RefusedMessage, 500)}"
                 );
             }
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
         {
-            Failure ??= new Refusal(ErrorCodes.PeerUnreachable, $"A voucher could not be brought to the provider: {e.Message}");
+            Failure ??= new Refusal(ErrorCodes.PeerUnreachable, $"Could not send a voucher to the provider: {e.Message}");
         }
         finally
         {
@@ -131,7 +131,10 @@ internal sealed class StreamPayment(
         }
     }
 
-    /// <summary>The most tokens, up to <paramref name="tokens"/>, that cost no more than the stream may; at least those paid for.</summary>
+    /// <summary>
+    /// Returns the largest token count, up to <paramref name="tokens"/>, whose cost is within the stream's maximum. The result is never less than the number of
+    /// tokens already paid for.
+    /// </summary>
     private long Payable(long tokens)
     {
         var (low, high) = (_paidTokens, Math.Max(_paidTokens, tokens));

@@ -7,21 +7,21 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// The receipts of one stream as its payer gets them, each over what was spent by then: the one over the most is what the
-/// stream is rated by. Others' and false ones are left out. Safe for concurrent use: vouchers are answered while tokens come.
+/// Tracks the cumulative receipts that a payer receives for one stream. The receipt with the highest amount is used to rate the stream. Invalid and unrelated
+/// receipts are ignored. This type is thread-safe, because voucher replies and tokens arrive concurrently.
 /// </summary>
-/// <param name="payee">Who is paid.</param>
-/// <param name="payer">Who pays.</param>
-/// <param name="requestId">The stream.</param>
-/// <param name="most">What the stream may cost; a receipt over more is not true.</param>
-/// <param name="time">The clock.</param>
+/// <param name="payee">The provider that is paid.</param>
+/// <param name="payer">The payer.</param>
+/// <param name="requestId">The stream's request id.</param>
+/// <param name="most">The stream's maximum cost. A receipt for a higher amount is invalid.</param>
+/// <param name="time">The time provider.</param>
 internal sealed class StreamReceipts(PeerId payee, PayerId payer, string requestId, Amount most, TimeProvider time)
 {
     private readonly string _payee = payee.ToString();
     private readonly Lock _gate = new();
     private VerifiedReceipt? _best;
 
-    /// <summary>The envelope of the receipt over the most; null when none came.</summary>
+    /// <summary>The signed receipt with the highest amount, or null if no valid receipt has arrived.</summary>
     public byte[]? Best
     {
         get
@@ -33,7 +33,7 @@ internal sealed class StreamReceipts(PeerId payee, PayerId payer, string request
         }
     }
 
-    /// <summary>Takes what the provider sent as its receipt; empty when it sent none.</summary>
+    /// <summary>Validates a receipt from the provider and stores it if it has the highest amount so far. Empty input is ignored.</summary>
     public void Offer(ByteString sent)
     {
         var now = time.GetUtcNow();

@@ -14,33 +14,35 @@ internal abstract partial class ToolCall
 {
     private Refusal? _overtaken;
 
-    /// <summary>Names the tool and its parameters.</summary>
+    /// <summary>The hash of the call's tool id and parameters.</summary>
     protected string Fingerprint { get; } = OutcomeCache.FingerprintOf(command.ToolId.Value, command.Params);
 
-    /// <summary>What whoever waited for the call in vain can do.</summary>
+    /// <summary>The advice to append to an error message when the caller did not receive a result.</summary>
     public string WhatNow =>
         command.IdempotencyKey is null
-            ? "The session's trace will show what became of it."
-            : "Repeat it with the same idempotencyKey for its answer: it is not run or paid again.";
+            ? "Check the session's trace for the outcome."
+            : "Retry with the same idempotencyKey to get the result. The call will not be run or charged again.";
 
     /// <summary>
-    /// What a call gave that ended before, with <see cref="RequestId"/> as its id, and that this peer doesn't have: an
-    /// <see cref="InvocationResult"/>, or why it can't be had.
+    /// Retrieves the result of the earlier call with id <see cref="RequestId"/> when this peer has not cached it. Returns an <see cref="InvocationResult"/>, or
+    /// a refusal if the result is unavailable.
     /// </summary>
     protected virtual Task<object> FindAnswerAsync(Recalled known, CancellationToken deadline) => Task.FromResult<object>(AlreadyServed(known));
 
     protected static Refusal AlreadyServed(Recalled known) =>
         new(
             ErrorCodes.AlreadyServed,
-            $"{MadeBefore(known)}, and its answer is not kept any more. It is not run or charged again; to run it anew, use another key."
+            $"{MadeBefore(known)}, but its result is no longer stored. The call was not run or charged again. Use a new key to run it again."
         );
 
     protected static string MadeBefore(Recalled known) =>
-        "The call of this idempotencyKey was made before" + (known.Cost.IsZero ? "" : $" and cost {known.Cost}");
+        "A call with this idempotencyKey was already made" + (known.Cost.IsZero ? "" : $" and cost {known.Cost}");
 
     private CallKey OwnKey => new(services.Catalog.Self.ToString(), RequestId);
 
-    /// <summary>The answer for the session to keep; one that is too large for it stays in this process for a while.</summary>
+    /// <summary>
+    /// Converts a result to the form that the session stores. A result that is too large for the session is cached temporarily in this process.
+    /// </summary>
     private KeptAnswer Keep(InvocationResult result)
     {
         var answer = KeptAnswers.Of(result);
@@ -52,7 +54,7 @@ internal abstract partial class ToolCall
         return answer;
     }
 
-    /// <summary>What this peer has of the answer: in the session, or in this process.</summary>
+    /// <summary>Returns an earlier call's result from the session or this process's cache, or null if neither has it.</summary>
     private InvocationResult? Find(Recalled known)
     {
         var outcome = known.Answer?.Outcome ?? services.Outcomes.Find(OwnKey, Fingerprint).Outcome;
@@ -61,7 +63,7 @@ internal abstract partial class ToolCall
             return null;
         }
 
-        // What was given back may have come after the answer.
+        // A refund may have arrived after the result was stored.
         var receipt = known.Answer?.Receipt;
         return KeptAnswers.ToResult(new KeptAnswer { Outcome = outcome, Receipt = receipt }, known.Cost) with
         {
@@ -69,7 +71,7 @@ internal abstract partial class ToolCall
         };
     }
 
-    /// <summary>Has the session say, in the place of "lost", what a call gave that ended before.</summary>
+    /// <summary>Stores the recovered result of an earlier call in the session, replacing its "lost" status.</summary>
     protected async Task<object> RestoreAsync(InvocationResult result)
     {
         var restore = new SessionCommands.Restore(command.SessionId, command.IdempotencyKey!, Step(result), Keep(result));
@@ -94,7 +96,7 @@ internal abstract partial class ToolCall
                     return;
             }
 
-            // Another call of the key may be a moment ahead; then its answer is waited for.
+            // A concurrent call with the same key may reserve first. In that case, loop and wait for its result.
             _overtaken = null;
             await CarryOutAsync(Answer, deadline, stopping).ConfigureAwait(false);
         } while (_overtaken is not null);

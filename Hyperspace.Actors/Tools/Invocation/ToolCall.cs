@@ -13,8 +13,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// One call in its session: what local and remote calls share. Whatever happens, the reservation is committed or
-/// released with a step that has time, cost and outcome, unless a payment's outcome is unknown.
+/// The base class for local and remote tool calls within a session. The reservation is always committed or released with a trace step that records time, cost
+/// and outcome, unless a payment's outcome is unknown.
 /// </summary>
 internal abstract partial class ToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId)
 {
@@ -24,7 +24,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     private readonly DateTimeOffset _startedAt = services.Peer.Time.GetUtcNow();
     private readonly long _started = services.Peer.Time.GetTimestamp();
 
-    // In a cluster: keeps the channel that pays for it in its process.
+    // In a cluster, pins the paying channel to its current process.
     private IDisposable? _channel;
     private string? _reserved;
 
@@ -32,20 +32,20 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
 
     protected ToolCommands.Invoke Command => command;
 
-    /// <summary>Also the reservation's id and the payment's request id.</summary>
+    /// <summary>The call's request id, which also identifies its reservation and its payment.</summary>
     protected string RequestId { get; private set; } = requestId;
 
-    /// <summary>When the call began.</summary>
+    /// <summary>The time at which the call started.</summary>
     protected DateTimeOffset StartedAt => _startedAt;
 
     protected TimeSpan Elapsed => services.Peer.Time.GetElapsedTime(_started);
 
     protected TimeSpan Left => command.Timeout - Elapsed;
 
-    /// <summary>An id for a call.</summary>
+    /// <summary>Generates a unique request id.</summary>
     public static string NewRequestId() => Guid.CreateVersion7().ToString("N");
 
-    /// <summary>The call that a command asks for, or why there is none.</summary>
+    /// <summary>Creates a local or remote call for a command, or returns a refusal if the command is invalid.</summary>
     public static (ToolCall? Call, Refusal? Refusal) Of(InvocationServices services, ToolCommands.Invoke command, string requestId) =>
         Of(services, command.ToolId, command.Timeout, (provider, name) =>
             provider == services.Catalog.Self
@@ -53,26 +53,26 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
                 : new RemoteToolCall(services, command, requestId, provider, name)
         );
 
-    /// <summary>The call of the tool that an id names, or why there is none.</summary>
+    /// <summary>Validates the tool id and timeout, then creates the call. Returns a refusal if either value is invalid.</summary>
     protected static (ToolCall? Call, Refusal? Refusal) Of(InvocationServices services, ToolId toolId, TimeSpan timeout, Func<PeerId, string, ToolCall> make)
     {
         if (ToolRules.Parse(toolId) is not var (provider, name))
         {
-            return (null, new Refusal(ErrorCodes.ToolNotFound, "A toolId is {peerId}/{name}, as tool.discover gives it."));
+            return (null, new Refusal(ErrorCodes.ToolNotFound, "Invalid toolId: expected {peerId}/{name}, as returned by tool.discover."));
         }
 
         return timeout <= TimeSpan.Zero || timeout > TimeSpan.FromMinutes(10)
-            ? (null, new Refusal(ErrorCodes.InvalidParams, "timeoutMs is 1 to 600000."))
+            ? (null, new Refusal(ErrorCodes.InvalidParams, "timeoutMs must be between 1 and 600000."))
             : (make(provider, name), null);
     }
 
     /// <summary>
-    /// Carries the call out. <paramref name="answer"/> gets an <see cref="InvocationResult"/> or a <see cref="Refusal"/>, once;
-    /// the task may go on after it while a payment's outcome is being found out.
+    /// Executes the call and invokes <paramref name="answer"/> once with an <see cref="InvocationResult"/> or a <see cref="Refusal"/>. The task may continue
+    /// afterward to resolve a payment whose outcome is unknown.
     /// </summary>
     /// <param name="answer">Receives the result.</param>
-    /// <param name="deadline">Cancelled when the command's time is over.</param>
-    /// <param name="stopping">Cancelled when this peer stops.</param>
+    /// <param name="deadline">Canceled when the command times out.</param>
+    /// <param name="stopping">Canceled when this peer shuts down.</param>
     public async Task RunAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping)
     {
         var tool = command.ToolId.Value[(command.ToolId.Value.IndexOf('/', StringComparison.Ordinal) + 1)..];
@@ -106,16 +106,18 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         }
     }
 
-    /// <summary>The call has its answer.</summary>
+    /// <summary>Called with the call's response just before it is delivered.</summary>
     protected virtual void Answered(object value) { }
 
     /// <inheritdoc cref="RunAsync"/>
     protected abstract Task CarryOutAsync(Action<object> answer, CancellationToken deadline, CancellationToken stopping);
 
-    /// <summary>What was reserved is released, and nothing was paid: the call may reserve and pay another amount.</summary>
+    /// <summary>
+    /// Assigns a new request id so that the call can reserve and pay a different amount. The previous reservation must have been released without payment.
+    /// </summary>
     protected void BeginAnew() => RequestId = NewRequestId();
 
-    /// <summary>Sets the amount aside; a refusal when the session doesn't let it.</summary>
+    /// <summary>Reserves an amount in the session's budget. Returns null on success, or the session's refusal.</summary>
     protected async Task<Refusal?> ReserveAsync(Amount amount, string? channelKey)
     {
         if (services.Cluster is { } cluster)
@@ -138,11 +140,13 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             Refusal { Code: ErrorCodes.Conflict } refusal when command.IdempotencyKey is not null => _overtaken = refusal,
             Refusal { Code: ErrorCodes.PaymentPending } late => Withdraw(late),
             Refusal refusal => refusal,
-            var other => new Refusal(ErrorCodes.Internal, $"The session answered with {other.GetType().Name}."),
+            var other => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the session: {other.GetType().Name}."),
         };
     }
 
-    /// <summary>The session has not answered: should it make the reservation yet, nobody would end it. Nobody waits for it a second time.</summary>
+    /// <summary>
+    /// Releases a reservation whose request timed out, because the session may still create it and nothing else would release it. Does not wait for the reply.
+    /// </summary>
     private Refusal Withdraw(Refusal late)
     {
         var step = Step(Amount.Zero(Currency.Usdc), ok: false, $"{late.Code}: {late.Message}", null);
@@ -150,13 +154,13 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         return late;
     }
 
-    /// <summary>Traces a call that failed before anything was reserved.</summary>
+    /// <summary>Adds a trace step for a call that failed before any amount was reserved, and returns the refusal.</summary>
     protected async Task<Refusal> RefuseTracedAsync(Refusal refusal) =>
         await ReserveAsync(Amount.Zero(Currency.Usdc), channelKey: null).ConfigureAwait(false) ?? await ReleaseAsync(refusal).ConfigureAwait(false);
 
-    /// <summary>Releases the reservation with a failed step.</summary>
-    /// <param name="refusal">Why it failed.</param>
-    /// <param name="mayHaveRun">The tool was asked, and what it did is not known: the call's idempotency key stays taken.</param>
+    /// <summary>Releases the reservation and records a failed step.</summary>
+    /// <param name="refusal">The reason for the failure.</param>
+    /// <param name="mayHaveRun">Whether the tool was called and its outcome is unknown. If true, the call's idempotency key remains in use.</param>
     protected async Task<Refusal> ReleaseAsync(Refusal refusal, bool mayHaveRun = false)
     {
         var step = Step(Amount.Zero(Currency.Usdc), ok: false, $"{refusal.Code}: {refusal.Message}", null);
@@ -164,12 +168,14 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         return refusal;
     }
 
-    /// <summary>Commits the reservation with what the call gave.</summary>
-    /// <param name="run">What it gave.</param>
-    /// <param name="cost">What was paid.</param>
+    /// <summary>Commits the reservation with the call's result.</summary>
+    /// <param name="run">The tool's result.</param>
+    /// <param name="cost">The amount paid.</param>
     /// <param name="receipt">The payee's receipt.</param>
-    /// <param name="mayBeRefunded">How the call ended is not known, or it failed and nothing was given back: the session asks the payee after it.</param>
-    /// <param name="isLost">It was paid, and what it gave did not come: who repeats it by its idempotency key may still get it.</param>
+    /// <param name="mayBeRefunded">
+    /// Whether the call failed without a refund or its outcome is unknown. If true, the session later queries the payee for a refund.
+    /// </param>
+    /// <param name="isLost">Whether the call was paid but its result never arrived. A retry with the same idempotency key may still get the result.</param>
     protected async Task<object> CommitAsync(ToolRun run, Amount cost, PaymentReceipt? receipt, bool mayBeRefunded = false, bool isLost = false)
     {
         var result = ResultOf(run, cost, receipt) with { IsLost = isLost };
@@ -179,13 +185,13 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             Answer = isLost || command.IdempotencyKey is null ? null : Keep(result),
         };
 
-        // Also when the session can't write it: the tool ran, and whoever is told otherwise runs it again.
+        // Return the result even if the session could not persist it. The tool ran, and an error would make the caller run it again.
         return await EndAsync(commit, cost.IsZero).ConfigureAwait(false) is SessionView session ? result with { Session = session } : result;
     }
 
     /// <summary>
-    /// Tells the session how the call ended. A session that was started anew meanwhile, as after a failed write, does not know the reservation of a free call:
-    /// it gets it again.
+    /// Sends a commit or release to the session. A session that has restarted, for example after a failed write, has lost the reservations of free calls. In
+    /// that case, this method reserves again and retries.
     /// </summary>
     private async Task<object> EndAsync(ISessionMessage end, bool isFree)
     {
@@ -199,12 +205,12 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             : answer;
     }
 
-    /// <summary>A run as the call's result.</summary>
+    /// <summary>Converts a tool's result to the call's result.</summary>
     protected InvocationResult ResultOf(ToolRun run, Amount cost, PaymentReceipt? receipt) =>
         new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt) { Blocks = run.Blocks, LeftOut = run.LeftOut };
 
-    /// <summary>What became of this request's payment, once the payee can be asked: accepted or refused.</summary>
-    /// <exception cref="OperationCanceledException">This peer stops; the session finds out after its restart.</exception>
+    /// <summary>Polls with exponential backoff until the payee reports this request's payment as accepted or refused.</summary>
+    /// <exception cref="OperationCanceledException">This peer is shutting down. The session resolves the payment after the restart.</exception>
     protected async Task<PaymentStatus> ResolveLaterAsync(ChannelKey channelKey, CancellationToken stopping)
     {
         for (var wait = FirstResolve; ; wait = wait * 2 < LastResolve ? wait * 2 : LastResolve)
@@ -218,7 +224,10 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         }
     }
 
-    /// <summary>A tool of this peer that answers that way, with parameters that fit, reserved at no cost and ready to run; else why not, traced.</summary>
+    /// <summary>
+    /// Finds a local tool with the requested streaming mode, validates the parameters, makes a zero-cost reservation and prepares the runner. Returns the tool,
+    /// or a refusal that is also recorded in the trace.
+    /// </summary>
     protected async Task<(RegisteredTool? Tool, Refusal? Refusal)> BeginLocalAsync(string name, bool streams, CancellationToken deadline)
     {
         if (services.Catalog.FindOwn(name) is not { } tool || tool.Definition.Streams != streams)
@@ -229,8 +238,8 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
                         new Refusal(
                             ErrorCodes.ToolNotFound,
                             streams
-                                ? $"This peer has no tool '{name}' that streams; tool.list tells which do."
-                                : $"This peer has no tool '{name}' that answers in one piece; tool.discover lists what there is."
+                                ? $"This peer has no streaming tool '{name}'. Use tool.list to see which tools stream."
+                                : $"This peer has no non-streaming tool '{name}'. Use tool.discover to list the available tools."
                         )
                     )
                     .ConfigureAwait(false)
@@ -254,11 +263,11 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             : (tool, null);
     }
 
-    /// <summary>What kind of step the session's trace gets.</summary>
+    /// <summary>The kind of step to record in the session's trace.</summary>
     protected virtual string StepKind => StepKinds.Tool;
 
     protected Refusal TimedOut(string what = "The tool") =>
-        new(ErrorCodes.Timeout, $"{what} did not answer within {command.Timeout.TotalMilliseconds:0} ms; give it a larger timeoutMs.");
+        new(ErrorCodes.Timeout, $"{what} timed out after {command.Timeout.TotalMilliseconds:0} ms. Increase timeoutMs.");
 
     private TraceStep Step(InvocationResult result) => Step(result.Cost, result.Ok, result.Error, result.Content);
 

@@ -23,7 +23,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>What every call of this peer's tools from outside goes through before it is paid, whichever way it came.</summary>
+/// <summary>Validates, runs and reports external calls to this peer's tools. Every transport uses these checks before it accepts a payment.</summary>
 internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallServed> report, CallLog log)
 {
     private const int MaxRequest = 2 * 1024 * 1024;
@@ -31,58 +31,61 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
     private static readonly TimeSpan LastMoment = TimeSpan.FromSeconds(1);
     private readonly CallsUnderway _underway = new();
 
-    /// <summary>A request of the wire, checked for its size and its request id.</summary>
-    /// <exception cref="RpcException">It is too large, no such message, or has no request id.</exception>
+    /// <summary>Parses an RPC request and validates its size and request id.</summary>
+    /// <exception cref="RpcException">The payload is too large, is malformed, or has an invalid request id.</exception>
     public static TRequest Parse<TRequest>(ReadOnlyMemory<byte> payload, MessageParser<TRequest> parser, Func<TRequest, string> requestIdOf)
         where TRequest : IMessage<TRequest>
     {
         if (payload.Length > MaxRequest)
         {
-            throw new RpcException(RpcStatus.ResourceExhausted, $"A tool invocation has at most {MaxRequest} bytes.");
+            throw new RpcException(RpcStatus.ResourceExhausted, $"The tool invocation exceeds {MaxRequest} bytes.");
         }
 
         try
         {
             var request = parser.ParseFrom(payload.Span);
 
-            // It is a key of outcomes, and PostgreSQL keeps no text with a NUL in it.
+            // The id is part of the key of stored outcomes, and PostgreSQL cannot store text that contains NUL.
             return requestIdOf(request) is { Length: >= 1 and <= MaxRequestId } id && !id.Any(char.IsControl)
                 ? request
                 : throw new RpcException(
                     RpcStatus.InvalidArgument,
-                    $"A tool invocation has a request id of 1 to {MaxRequestId} characters, of which none is a control character."
+                    $"Invalid request id: expected 1 to {MaxRequestId} characters and no control characters."
                 );
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is no {typeof(TRequest).Name}: {e.Message}", e);
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {typeof(TRequest).Name}: {e.Message}", e);
         }
     }
 
-    /// <summary>Waits until this peer knows what it offers: who asks while it starts would hear that its tools are gone.</summary>
+    /// <summary>Waits until the tool registry is loaded, so that calls during startup do not fail with "tool not found".</summary>
     public Task StartedAsync(CancellationToken cancellationToken) => catalog.Read.WaitAsync(cancellationToken);
 
-    /// <summary>What a call hears that comes while this peer stops. Nothing was done for it.</summary>
-    public static Refusal Stopping { get; } = new(ErrorCodes.PeerUnreachable, "The peer is shutting down; call again in a moment.");
+    /// <summary>The refusal for a call that arrives while this peer is shutting down. The call has no effect.</summary>
+    public static Refusal Stopping { get; } = new(ErrorCodes.PeerUnreachable, "The peer is shutting down. Try again shortly.");
 
-    /// <summary>As above, and counts a call until what this returns is disposed; null when this peer stops.</summary>
+    /// <summary>
+    /// Waits until the tool registry is loaded, then counts a call as in flight until the returned object is disposed. Returns null if this peer is shutting
+    /// down.
+    /// </summary>
     public async Task<IDisposable?> TryBeginAsync(CancellationToken cancellationToken)
     {
         await StartedAsync(cancellationToken).ConfigureAwait(false);
         return _underway.TryBegin();
     }
 
-    /// <summary>Takes no further calls, and gives those that are being served a moment to end.</summary>
+    /// <summary>Stops accepting calls and waits briefly for in-flight calls to finish.</summary>
     public Task StopAsync() => _underway.StopAsync(LastMoment, peer.Time);
 
-    /// <summary>The tool that is asked for, if it is offered, answers that way, and takes these parameters; else why not.</summary>
+    /// <summary>Finds an offered tool and validates the streaming mode and parameters. Returns the tool or a refusal.</summary>
     public (RegisteredTool? Tool, Refusal? Refusal) Find(string name, string parameters, bool streams)
     {
         if (peer.Options.Profile != PeerProfile.Full || !catalog.State.Tools.TryGetValue(name, out var tool))
         {
             return (
                 null,
-                new Refusal(ErrorCodes.ToolNotFound, $"This peer offers no tool '{(name.Length <= ToolRules.MaxName ? name : "…")}'; discover again.")
+                new Refusal(ErrorCodes.ToolNotFound, $"This peer offers no tool '{(name.Length <= ToolRules.MaxName ? name : "…")}'. Run discovery again.")
             );
         }
 
@@ -92,7 +95,7 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
                 null,
                 new Refusal(
                     ErrorCodes.InvalidParams,
-                    streams ? $"'{name}' answers in one piece; call it with tool.invoke." : $"'{name}' streams; call it with tool.stream."
+                    streams ? $"'{name}' is not a streaming tool. Call it with tool.invoke." : $"'{name}' is a streaming tool. Call it with tool.stream."
                 )
             );
         }
@@ -100,41 +103,41 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
         return catalog.Schemas.Check(tool.Definition.InputSchema, parameters) is { } invalid ? (null, invalid) : (tool, null);
     }
 
-    /// <summary>Can the tool run now? Asked before money is taken; null when it can.</summary>
+    /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
     public ValueTask<Refusal?> PrepareAsync(RegisteredTool tool, CancellationToken cancellationToken) =>
         catalog.Runners.For(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, cancellationToken);
 
-    /// <summary>This peer's word that it was paid so much for a call, as the caller needs it to rate the call; empty when it was paid nothing.</summary>
+    /// <summary>Returns the serialized, signed receipt that the caller needs to rate a call. The result is empty if nothing was paid.</summary>
     public ByteString ReceiptFor(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
         paid.IsZero ? ByteString.Empty : ByteString.CopyFrom(SealReceipt(payer, requestId, tool, paid).Bytes.Span);
 
-    /// <summary>As above, for something that was paid. Its time is the wall clock's, which the payer compares with its own.</summary>
+    /// <summary>Signs the receipt for a paid call. The receipt uses wall-clock time, because the payer compares it with its own clock.</summary>
     public SignedEnvelope SealReceipt(PeerId payer, string requestId, ToolDefinition tool, Amount paid) =>
         Ratings.SealReceipt(peer.Identity, payer, requestId, tool.Name, paid, new HybridTime((ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0));
 
-    /// <summary>False when this peer was set up to keep the price of calls that failed.</summary>
+    /// <summary>Whether this peer is configured to refund failed calls.</summary>
     public bool RefundsFailedCalls => peer.Options.RefundsFailedCalls;
 
-    /// <summary>This peer's word that it gives the price of a failed call back; null when it was set up to keep it.</summary>
+    /// <summary>Signs the refund record for a failed call, or returns null if refunds are disabled.</summary>
     public SignedEnvelope? SealRefund(PeerId payer, ByteString channelId, string requestId, Amount price, SignedEnvelope receipt) =>
         peer.Options.RefundsFailedCalls ? CallRefunds.Seal(peer.Identity, payer, channelId, requestId, price, receipt, peer.Clock.Next()) : null;
 
-    /// <summary>The longest run of a tool.</summary>
+    /// <summary>Returns the maximum run duration of a tool.</summary>
     public TimeSpan LongestRunOf(RegisteredTool tool) => catalog.Runners.For(tool.Provider).LongestRun;
 
-    /// <summary>Runs a tool that answers in one piece, with parameters that were checked.</summary>
-    /// <param name="tool">The tool.</param>
-    /// <param name="parameters">JSON object.</param>
-    /// <param name="key">What the call is known by.</param>
-    /// <param name="caller">The peer that calls; null: a client without one.</param>
-    /// <param name="cancellationToken">Ends the run.</param>
+    /// <summary>Runs a non-streaming tool with validated parameters.</summary>
+    /// <param name="tool">The tool to run.</param>
+    /// <param name="parameters">The parameters as a JSON object.</param>
+    /// <param name="key">The caller and request id that identify the call.</param>
+    /// <param name="caller">The calling peer, or null if the client is not a peer.</param>
+    /// <param name="cancellationToken">Cancels the run.</param>
     public async Task<ToolOutcome> RunAsync(RegisteredTool tool, string parameters, CallKey key, PeerId? caller, CancellationToken cancellationToken)
     {
         var (started, runner) = (Stopwatch.GetTimestamp(), catalog.Runners.For(tool.Provider));
         var asked = runner.WithCaller(parameters.Length == 0 ? "{}" : parameters, caller);
         var call = new PricedCall(key, ToolPrice.Of(tool.Definition));
 
-        // Whether a call from outside is traced was decided where it came in.
+        // The entry point has already decided whether to trace this call.
         var activity = Activity.Current is null ? null : PeerTelemetry.StartTool(tool.Definition.Name);
         ToolRun? run = null;
         try
@@ -149,12 +152,12 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
         return run.ToOutcome(Stopwatch.GetElapsedTime(started));
     }
 
-    /// <summary>Tells whoever watches this peer that a call from outside has ended.</summary>
-    /// <param name="tool">The tool.</param>
-    /// <param name="caller">Who called.</param>
-    /// <param name="price">What was paid, unless the outcome says that it was given back.</param>
-    /// <param name="outcome">How it ended.</param>
-    /// <returns>The outcome.</returns>
+    /// <summary>Logs a completed external call and reports it to this peer's observers.</summary>
+    /// <param name="tool">The tool that was called.</param>
+    /// <param name="caller">The caller.</param>
+    /// <param name="price">The amount paid. Reported as zero if the outcome contains a refund.</param>
+    /// <param name="outcome">The call's outcome.</param>
+    /// <returns>The same outcome.</returns>
     public ToolOutcome Served(RegisteredTool tool, PayerId? caller, Amount price, ToolOutcome outcome)
     {
         Served(
@@ -167,14 +170,14 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
         return outcome;
     }
 
-    /// <summary>As above, for a stream.</summary>
+    /// <summary>Logs a completed external call or stream and reports it to this peer's observers.</summary>
     public void Served(RegisteredTool tool, PayerId? caller, Amount earned, TimeSpan duration, string? error)
     {
         log.Served(tool.Definition.Name, caller, earned, error, duration);
         report(new CallServed(tool.Definition.Name, caller, earned, error is null, duration, error));
     }
 
-    /// <summary>Runs a tool that streams into a queue, which it completes; returns the tool's error.</summary>
+    /// <summary>Runs a streaming tool, writes its tokens to a queue and completes the queue. Returns the tool's error, or null on success.</summary>
     public async Task<string?> PumpAsync(RegisteredTool tool, string parameters, CallKey key, ChannelWriter<string> queue, CancellationToken cancellationToken)
     {
         var call = new PricedCall(key, ToolPrice.Of(tool.Definition));
@@ -199,7 +202,7 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            error = $"{ErrorCodes.Timeout}: The stream was cut off before the tool had ended.";
+            error = $"{ErrorCodes.Timeout}: The stream was canceled before the tool finished.";
         }
         finally
         {
@@ -209,16 +212,16 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
         return error;
     }
 
-    /// <summary>Why a voucher is not looked at: the tool does not cost what its sender takes it to. Null when it does not.</summary>
+    /// <summary>Checks the caller's agreed price before its voucher is examined. Returns a refusal if the tool's price differs, or null otherwise.</summary>
     public static Refusal? Objection(ToolDefinition tool, AgreedPrice? agreed) =>
         ToolDescriptors.IsAgreed(tool, agreed)
             ? null
             : new Refusal(
                 ErrorCodes.PriceChanged,
-                $"'{tool.Name}' costs {ToolPrice.Of(tool)} now, and not what the caller has agreed to; the voucher was not taken. Discover the tool again."
+                $"'{tool.Name}' now costs {ToolPrice.Of(tool)}, which differs from the agreed price. The voucher was not accepted. Discover the tool again."
             );
 
-    /// <summary>What a caller must pay, and on what terms.</summary>
+    /// <summary>Creates a payment challenge with the tool's price and this peer's payment terms.</summary>
     public PaymentRequired Challenge(ToolDefinition tool) =>
         new()
         {

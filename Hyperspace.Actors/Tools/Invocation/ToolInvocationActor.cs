@@ -6,12 +6,12 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Runs one <see cref="ToolCall"/> and answers whoever asked, at the latest a moment after the deadline. It lives on
-/// after its answer while a payment's outcome is being found out, then stops.
+/// Runs one <see cref="ToolCall"/> and replies to the caller no later than a short grace period after the deadline. After replying, the actor stays alive until
+/// any unknown payment outcome is resolved.
 /// </summary>
 internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
 {
-    // For the journal writes that follow a deadline; the tool itself is cancelled at the deadline.
+    // Allows time for the journal writes after a timeout. The tool itself is canceled at the deadline.
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(500);
 
     private readonly ToolCall _call;
@@ -21,7 +21,7 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
     private readonly CancellationTokenSource _deadline;
     private bool _answered;
 
-    /// <summary>Makes the actor of one call.</summary>
+    /// <summary>Creates the actor for one call.</summary>
     public ToolInvocationActor(ToolCall call, IActorRef replyTo, TimeSpan timeout)
     {
         _call = call;
@@ -29,13 +29,13 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
         _timeout = timeout;
         _deadline = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         Receive<DeadlinePassed>(_ =>
-            Answer(new Refusal(ErrorCodes.Timeout, $"The call did not end within {_timeout.TotalMilliseconds:0} ms. {_call.WhatNow}"))
+            Answer(new Refusal(ErrorCodes.Timeout, $"The call timed out after {_timeout.TotalMilliseconds:0} ms. {_call.WhatNow}"))
         );
         Receive<Ended>(ended =>
         {
             if (ended.Failure is { } failure)
             {
-                Context.GetLogger().Error(failure, "A tool call failed in a way that is a defect.");
+                Context.GetLogger().Error(failure, "Unhandled exception in a tool call.");
                 Answer(new Refusal(ErrorCodes.Internal, $"The call failed: {failure.Message}"));
             }
 
@@ -60,7 +60,10 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
         _stopping.Dispose();
     }
 
-    /// <summary>The first answer counts. The call gives its own from any thread: through the mailbox it would wait for one more.</summary>
+    /// <summary>
+    /// Sends the first response to the caller and ignores later responses. The call invokes this method directly from any thread, which avoids the delay of a
+    /// mailbox hop.
+    /// </summary>
     private void Answer(object value)
     {
         if (!Interlocked.Exchange(ref _answered, true))

@@ -24,11 +24,11 @@ internal sealed partial class ToolInvokeHandler
         }
         catch (DbException e)
         {
-            throw new RpcException(RpcStatus.Unavailable, "What this request gave cannot be read just now; ask again with the same request id.", e);
+            throw new RpcException(RpcStatus.Unavailable, "The stored result of this request is temporarily unavailable. Retry with the same request id.", e);
         }
     }
 
-    /// <summary>What this request has paid before, by the channel of its voucher; null: nothing.</summary>
+    /// <summary>Returns the amount already paid for this request on its voucher's channel, or null if the request was not paid.</summary>
     private async Task<Contracts.Money.Amount?> PaidBeforeAsync(ToolInvocation request) =>
         request.Voucher is { ChannelId.Length: 32 }
         && registry.TryGet<ActorKeys.PayeeChannels>(out _)
@@ -45,13 +45,13 @@ internal sealed partial class ToolInvokeHandler
         }
         catch (AskTimeoutException e)
         {
-            throw new RpcException(RpcStatus.Unavailable, "What became of this request is not known yet; ask again with the same request id.", e);
+            throw new RpcException(RpcStatus.Unavailable, "The outcome of this request is not known yet. Retry with the same request id.", e);
         }
     }
 
     /// <summary>
-    /// What a call came to whose outcome is not kept: its price is given back when its run ended with a former process of this peer, or was before. Null
-    /// when it was served, or nothing is given back here.
+    /// Handles a paid call whose outcome is not stored. Returns a failure with a refund if the run was lost with an earlier process of this peer, or if the
+    /// call was already refunded. Returns null if the call was served or no refund is issued.
     /// </summary>
     private async Task<ToolOutcome?> EndedBeforeAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt)
     {
@@ -66,13 +66,13 @@ internal sealed partial class ToolInvokeHandler
         var lost = new ToolOutcome
         {
             Ok = false,
-            Error = $"{ErrorCodes.ToolFailed}: The call failed, or its provider's process ended before it did; its price is given back.",
+            Error = $"{ErrorCodes.ToolFailed}: The call failed, or the provider's process exited before the call finished. The payment was refunded.",
         };
         var outcome = await GiveBackAsync(caller, request, paid, receipt, lost).ConfigureAwait(false);
         return outcome.Refund.IsEmpty ? null : outcome;
     }
 
-    /// <summary>Gives the price of a failed call back, and says so in its outcome; or says why not.</summary>
+    /// <summary>Refunds a failed call and attaches the refund to its outcome. If the refund is refused, appends the reason to the outcome's error.</summary>
     private async Task<ToolOutcome> GiveBackAsync(
         PeerId caller,
         ToolInvocation request,
@@ -109,13 +109,13 @@ internal sealed partial class ToolInvokeHandler
                     failed.Refund = ByteString.CopyFrom(refunded.Record);
                     break;
                 case Refusal refusal:
-                    failed.Error += $" The price was not given back: {refusal.Message}";
+                    failed.Error += $" The payment was not refunded: {refusal.Message}";
                     break;
             }
         }
         catch (AskTimeoutException)
         {
-            // The payer asks channel.status after a failed call without a refund.
+            // The payer queries channel.status after any failed call that has no refund.
         }
 
         return failed;

@@ -17,8 +17,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// The provider's side: serves <c>tool.invoke</c>. Everything that can refuse a call without
-/// running it is asked before money is taken; what a voucher paid for is run once it is journalled, and only once.
+/// Serves <c>tool.invoke</c> on the provider. All checks that can refuse a call run before the payment is accepted. A paid call runs only after its voucher is
+/// persisted, and only once.
 /// </summary>
 internal sealed partial class ToolInvokeHandler(
     ToolCalls calls,
@@ -31,10 +31,10 @@ internal sealed partial class ToolInvokeHandler(
 {
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The runs that were paid for; those that are sold over HTTP count among them.</summary>
+    /// <summary>The paid runs in flight, including runs sold over HTTP.</summary>
     public PaidRuns PaidRuns => paidRuns;
 
-    /// <summary>The handler of a process.</summary>
+    /// <summary>Creates the handler for this process.</summary>
     public static ToolInvokeHandler Of(
         ToolCalls calls,
         IReadOnlyActorRegistry registry,
@@ -47,16 +47,16 @@ internal sealed partial class ToolInvokeHandler(
         var (paid, free) = (new PaidRuns(outcomes, time, Defect), new PaidRuns(outcomes, time, Defect, ToolLimits.FreeRuns, arePaid: false));
         return new ToolInvokeHandler(calls, registry, outcomes, paid, free, underway);
 
-        void Defect(Exception defect) => log.Error(defect, "A tool that was called from outside failed in a way that is a defect");
+        void Defect(Exception defect) => log.Error(defect, "Unhandled exception in a tool while serving an external call");
     }
 
-    /// <summary>The frame that refuses a call before it is looked at; null: it may begin.</summary>
-    /// <param name="counted">What <see cref="ToolCalls.TryBeginAsync"/> gave.</param>
-    /// <param name="underway">The answers that are on their way.</param>
-    /// <param name="caller">Who calls.</param>
+    /// <summary>Returns a refusal frame if the peer is shutting down or the response budget is exhausted, or null if the call can proceed.</summary>
+    /// <param name="counted">The result of <see cref="ToolCalls.TryBeginAsync"/>.</param>
+    /// <param name="underway">The budget for responses in flight.</param>
+    /// <param name="caller">The caller's peer id.</param>
     public static byte[]? Objection(IDisposable? counted, ResponseBudget underway, string caller) =>
         counted is null ? Refused(ToolCalls.Stopping)
-        : underway.IsFullFor(caller) ? Refused(ErrorCodes.RateLimited, "Large answers to earlier calls have not arrived yet; read them, then call again.")
+        : underway.IsFullFor(caller) ? Refused(ErrorCodes.RateLimited, "Too many large responses are still in flight. Read the pending responses, then try again.")
         : null;
 
     /// <summary>Serves <c>tool.invoke</c>.</summary>
@@ -76,14 +76,14 @@ internal sealed partial class ToolInvokeHandler(
         var (kept, isConflict) = outcomes.Find(key, fingerprint);
         if (isConflict)
         {
-            yield return Refused(ErrorCodes.Conflict, "This request id was used for another call; choose a new one.");
+            yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
             yield break;
         }
 
         var (tool, refusal) = calls.Find(request.Tool, request.Params, streams: false);
         if (tool is null)
         {
-            // What was served before the tool changed or went is still its answer.
+            // A stored outcome remains valid after the tool is changed or removed.
             kept ??= await RecallAsync().ConfigureAwait(false);
             yield return kept is null ? Refused(refusal!) : Frame(new ToolInvocationFrame { Outcome = kept });
             yield break;
@@ -96,7 +96,7 @@ internal sealed partial class ToolInvokeHandler(
             yield break;
         }
 
-        // Who asks again for a run that goes on waits for it, however busy or dear the tool has become.
+        // A retry joins the run in flight, regardless of the current load or price.
         var isNew = kept is null && !paidRuns.IsRunning(key) && !freeRuns.IsRunning(key);
         if (isNew && await ObjectionAsync(tool, request, cancellationToken).ConfigureAwait(false) is { } objection)
         {
@@ -112,7 +112,7 @@ internal sealed partial class ToolInvokeHandler(
         SignedEnvelope? receipt = null;
         if (!price.IsZero)
         {
-            // An outcome that is kept was paid for, whatever the tool costs by now.
+            // A stored outcome was already paid for, regardless of the current price.
             var answer = await TakeAsync(call, request, kept is null ? price : Contracts.Money.Amount.Zero(price.Currency)).ConfigureAwait(false);
             if (answer is not VoucherAccepted accepted)
             {
@@ -136,7 +136,7 @@ internal sealed partial class ToolInvokeHandler(
             );
         }
 
-        // A tool that is free by now may have been paid for this request before: then it does not run again.
+        // The tool is free now, but this request may have been paid for earlier. If so, do not run it again.
         var before = kept is null && price.IsZero ? await PaidBeforeAsync(request).ConfigureAwait(false) : null;
         if (before is not null && paidRuns.IsRunning(key))
         {
@@ -148,7 +148,7 @@ internal sealed partial class ToolInvokeHandler(
             (kept, isConflict) = await FindPaidAsync(key, fingerprint).ConfigureAwait(false);
             if (isConflict)
             {
-                yield return Refused(ErrorCodes.Conflict, "This request id was used for another call; choose a new one.");
+                yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
                 yield break;
             }
 
@@ -156,13 +156,13 @@ internal sealed partial class ToolInvokeHandler(
             {
                 receipt ??= calls.SealReceipt(call.Caller, request.RequestId, tool.Definition, before!.Value);
 
-                // It may have ended since.
+                // The run may have finished since the last lookup.
                 kept = outcomes.Find(key, fingerprint).Outcome ?? await EndedBeforeAsync(call.Caller, request, receipt!).ConfigureAwait(false);
                 if (kept is null)
                 {
                     yield return Refused(
                         ErrorCodes.AlreadyServed,
-                        "This request was paid before, and its result is not kept, or not any more; it is not run twice, and was not charged again."
+                        "This request was already paid for, but its result is not available. The request was not run or charged again."
                     );
                     yield break;
                 }
@@ -198,7 +198,7 @@ internal sealed partial class ToolInvokeHandler(
                 .ConfigureAwait(false);
             if (kept is null)
             {
-                yield return Refused(ErrorCodes.Conflict, "This request id was used for another call; choose a new one.");
+                yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
                 yield break;
             }
         }
@@ -207,7 +207,7 @@ internal sealed partial class ToolInvokeHandler(
             kept = await freeRuns.JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken, calls.LongestRunOf(tool)).ConfigureAwait(false);
             if (kept is null)
             {
-                yield return Refused(ErrorCodes.Conflict, "This request id was used for another call; choose a new one.");
+                yield return Refused(ErrorCodes.Conflict, "This request id was already used for a different call. Use a new request id.");
                 yield break;
             }
         }
@@ -226,27 +226,27 @@ internal sealed partial class ToolInvokeHandler(
         async Task<ToolOutcome?> RecallAsync() => request.Voucher is null ? null : (await FindPaidAsync(key, fingerprint).ConfigureAwait(false)).Outcome;
     }
 
-    /// <summary>Why a call is not begun; null: it may be paid, and then runs.</summary>
+    /// <summary>Checks the agreed price, the tool's readiness and the limit on paid runs. Returns a refusal, or null if the call can be paid and run.</summary>
     private async ValueTask<Refusal?> ObjectionAsync(RegisteredTool tool, ToolInvocation request, CancellationToken cancellationToken) =>
         ToolCalls.Objection(tool.Definition, request.Agreed)
         ?? await calls.PrepareAsync(tool, cancellationToken).ConfigureAwait(false)
         ?? (
             !tool.Definition.Price.IsZero && paidRuns.IsFull
-                ? new Refusal(ErrorCodes.RateLimited, "This peer runs as many paid calls as it can; try again when some have ended.")
+                ? new Refusal(ErrorCodes.RateLimited, "This peer has reached its limit of concurrent paid calls. Try again later.")
                 : null
         );
 
-    // Not cancelled with the call: a voucher that may have been journalled must be answered for.
+    // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
     private async Task<object> TakeAsync(RpcCall call, ToolInvocation request, Contracts.Money.Amount price)
     {
         if (!registry.TryGet<ActorKeys.PayeeChannels>(out var channels))
         {
-            return new Refusal(ErrorCodes.ChannelNotFound, "This peer takes no payments.");
+            return new Refusal(ErrorCodes.ChannelNotFound, "This peer does not accept payments.");
         }
 
         if (request.Voucher!.ChannelId.Length != 32)
         {
-            return new Refusal(ErrorCodes.ChannelNotFound, "A voucher names its channel by 32 bytes.");
+            return new Refusal(ErrorCodes.ChannelNotFound, "Invalid channel id in the voucher: expected 32 bytes.");
         }
 
         try
@@ -261,7 +261,7 @@ internal sealed partial class ToolInvokeHandler(
         }
         catch (AskTimeoutException e)
         {
-            throw new RpcException(RpcStatus.Unavailable, "The payment's outcome is not known yet; ask channel.status.", e);
+            throw new RpcException(RpcStatus.Unavailable, "The payment's outcome is not known yet. Check it with channel.status.", e);
         }
     }
 

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>A stream in its session: what local and remote streams share.</summary>
+/// <summary>The base class for local and remote streaming calls within a session.</summary>
 internal abstract class ToolStreamCall(InvocationServices services, ToolCommands.Stream command, string requestId, IActorRef replyTo)
     : ToolCall(
         services,
@@ -19,26 +19,26 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
         requestId
     )
 {
-    /// <summary>Most tokens ahead.</summary>
+    /// <summary>The maximum number of tokens that a stream can prepay.</summary>
     public const int MaxTokensAhead = 10_000;
 
     private const int TraceCharacters = 16 * 1024;
 
-    // Whoever reads a stream more slowly than that has gone away.
+    // A reader that takes longer than this to acknowledge tokens is treated as disconnected.
     private static readonly TimeSpan TakeTimeout = TimeSpan.FromSeconds(30);
     private readonly System.Text.StringBuilder _begin = new();
 
     protected ToolCommands.Stream Terms => command;
 
-    /// <summary>How the stream begins, for the trace.</summary>
+    /// <summary>The start of the stream's output, which is recorded in the trace.</summary>
     protected string Begin => _begin.ToString();
 
-    /// <summary>The stream that a command asks for, or why there is none.</summary>
+    /// <summary>Creates a local or remote streaming call for a command, or returns a refusal if the command is invalid.</summary>
     public static (ToolCall? Call, Refusal? Refusal) Of(InvocationServices services, ToolCommands.Stream command, string requestId, IActorRef replyTo)
     {
         if (command.TokensAhead is < 1 or > MaxTokensAhead || command.TokensPerVoucher < 1 || command.TokensPerVoucher > command.TokensAhead)
         {
-            return (null, new Refusal(ErrorCodes.InvalidParams, $"tokensAhead is 1 to {MaxTokensAhead}, tokensPerVoucher 1 to tokensAhead."));
+            return (null, new Refusal(ErrorCodes.InvalidParams, $"tokensAhead must be between 1 and {MaxTokensAhead}, and tokensPerVoucher must be between 1 and tokensAhead."));
         }
 
         return Of(services, command.ToolId, command.Timeout, (provider, name) =>
@@ -48,7 +48,7 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
         );
     }
 
-    /// <summary>Hands tokens to the sender and waits until it has taken them; false when it has gone away.</summary>
+    /// <summary>Sends tokens to the caller and waits for the acknowledgment. Returns false if the caller has stopped reading.</summary>
     protected async Task<bool> DeliverAsync(IReadOnlyList<string> texts, long total, Amount cost, CancellationToken cancellationToken)
     {
         foreach (var text in texts.TakeWhile(_ => _begin.Length < TraceCharacters))
@@ -67,17 +67,17 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
         }
     }
 
-    /// <summary>Commits what a stream cost, with how it began as its output.</summary>
+    /// <summary>Commits the stream's cost and records the start of its output in the trace.</summary>
     protected async Task<object> CommitStreamAsync(string? error, Amount cost, PaymentReceipt? receipt = null) =>
         await CommitAsync(new ToolRun(error is null, Begin, null, error), cost, receipt).ConfigureAwait(false) is InvocationResult result
             ? result with
             {
                 Content = "",
             }
-            : new Refusal(ErrorCodes.Internal, "The session did not take the stream's cost.");
+            : new Refusal(ErrorCodes.Internal, "Could not commit the stream's cost to the session.");
 }
 
-/// <summary>A stream of a tool of this peer: no payment, no wire.</summary>
+/// <summary>A streaming call to one of this peer's own tools. Involves no payment and no RPC.</summary>
 internal sealed class LocalToolStream(InvocationServices services, ToolCommands.Stream command, string requestId, string name, IActorRef replyTo)
     : ToolStreamCall(services, command, requestId, replyTo)
 {
@@ -110,7 +110,7 @@ internal sealed class LocalToolStream(InvocationServices services, ToolCommands.
 
                 if (!await DeliverAsync([token.Text], ++total, free, deadline).ConfigureAwait(false))
                 {
-                    return await CommitStreamAsync($"{ErrorCodes.Timeout}: Nobody takes the stream any more.", free).ConfigureAwait(false);
+                    return await CommitStreamAsync($"{ErrorCodes.Timeout}: The client stopped reading the stream.", free).ConfigureAwait(false);
                 }
             }
 

@@ -21,17 +21,17 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// The provider's side of <c>tool.stream</c>: tokens leave once the channel has paid for them, and the tool is held back while
-/// vouchers are short. A request id is served once: what was metered under it before is not an entry to a second run.
+/// Serves <c>tool.stream</c> on the provider. Tokens are sent only after they are paid for, and the tool is paused while it waits for vouchers. Each request id
+/// is served once, so an earlier payment cannot be reused for a second run.
 /// </summary>
 internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry registry, TimeProvider time)
 {
-    /// <summary>How often vouchers bring a receipt at most: a signature for each token would take a third of them.</summary>
+    /// <summary>The minimum interval between receipts in voucher replies. Signing a receipt for every token would reduce throughput by a third.</summary>
     public static readonly TimeSpan ReceiptInterval = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<(PeerId Caller, string RequestId), RunningStream> _running = new();
 
-    /// <summary>A stream that is being served: which channel pays, how much of it it may use, and what it has spent.</summary>
+    /// <summary>The state of a stream in flight: its payment channel, allowance and amount spent.</summary>
     private sealed class RunningStream(ToolDefinition tool, ChannelId channelId, StreamAllowance allowance)
     {
         private readonly Lock _gate = new();
@@ -44,14 +44,17 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
 
         public StreamAllowance Allowance => allowance;
 
-        /// <summary>What was journalled as spent; vouchers come while it grows.</summary>
+        /// <summary>The amount persisted as spent. Voucher handlers read this value while the stream updates it.</summary>
         public Amount Spent
         {
             get => new((ulong)Interlocked.Read(ref _spentMicro), tool.Price.Currency);
             set => Interlocked.Exchange(ref _spentMicro, (long)value.MicroUnits);
         }
 
-        /// <summary>Whether a voucher brings a receipt: with the first one after something was spent, then every so often.</summary>
+        /// <summary>
+        /// Returns whether a voucher reply should include a receipt, and restarts the receipt interval if so. The first receipt is due as soon as an amount has
+        /// been spent.
+        /// </summary>
         public bool TakeReceipt(TimeProvider time)
         {
             lock (_gate)
@@ -103,7 +106,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         if (_running.Count >= ToolLimits.Streams)
         {
             yield return Refused(
-                new Refusal(ErrorCodes.RateLimited, $"This peer serves {ToolLimits.Streams} streams already; try again when some have ended.")
+                new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ToolLimits.Streams} streams. Try again later.")
             );
             yield break;
         }
@@ -115,7 +118,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         );
         if (!_running.TryAdd((call.Caller, request.RequestId), stream))
         {
-            yield return Refused(new Refusal(ErrorCodes.Conflict, "A stream of this request id is running; choose a new one."));
+            yield return Refused(new Refusal(ErrorCodes.Conflict, "A stream with this request id is already running. Use a new request id."));
             yield break;
         }
 
@@ -138,7 +141,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         }
     }
 
-    /// <summary>Serves <c>tool.stream.pay</c>: takes the voucher, then lets the stream use it.</summary>
+    /// <summary>Serves <c>tool.stream.pay</c>. Accepts the voucher, then raises the stream's allowance.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> PayAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var payment = ToolCalls.Parse(call.Payload, ToolStreamPayment.Parser, p => p.RequestId);
@@ -151,7 +154,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
             yield return new VoucherPaymentReply
             {
                 RefusedCode = ErrorCodes.Conflict,
-                RefusedMessage = "No stream of this request id is running that is paid over this channel; the voucher was not taken.",
+                RefusedMessage = "No running stream has this request id and payment channel. The voucher was not accepted.",
             }.ToByteArray();
             yield break;
         }
@@ -184,7 +187,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
                 yield return new VoucherPaymentReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message }.ToByteArray();
                 break;
             case var other:
-                throw new InvalidOperationException($"A payee's channel does not answer with {other.GetType().Name}.");
+                throw new InvalidOperationException($"Unexpected reply from the payee channel: {other.GetType().Name}.");
         }
     }
 
@@ -239,7 +242,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
                         (error, isCostKnown) = ($"{stopped.Refusal.Code}: {stopped.Refusal.Message}", stopped.IsCostKnown);
                         break;
                     default:
-                        throw new InvalidOperationException("A metered stream has four kinds of events.");
+                        throw new InvalidOperationException("Unexpected event type in a metered stream.");
                 }
             }
         }
@@ -253,7 +256,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         calls.Served(tool, new(caller.ToString()), cost, Stopwatch.GetElapsedTime(started), error);
         if (!isCostKnown)
         {
-            // The payer would book what it is told here. So it asks the channel, whose answer is final.
+            // The payer would record any cost sent here. Fail instead, so that it queries the channel, which is authoritative.
             throw new RpcException(RpcStatus.Unavailable, error!);
         }
 
@@ -306,7 +309,9 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         }
     }
 
-    /// <summary>Takes the first voucher, and makes sure that nothing was metered under this request id before; null when the stream may begin.</summary>
+    /// <summary>
+    /// Accepts the first voucher and verifies that the request id has not been charged before. Returns a refusal, or null if the stream can start.
+    /// </summary>
     private async Task<Refusal?> AdmitAsync(PayerId payer, ChannelId channelId, ToolStreamRequest request)
     {
         var taken = await TakeAsync(channelId, payer, request.Voucher).ConfigureAwait(false);
@@ -317,7 +322,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
 
         return await AskAsync(new PayeeChannelCommands.Get(channelId, request.RequestId)).ConfigureAwait(false) switch
         {
-            PayeeChannelView { RequestPaid: true } => new Refusal(ErrorCodes.AlreadyServed, "A stream of this request id was served before; choose a new one."),
+            PayeeChannelView { RequestPaid: true } => new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id."),
             PayeeChannelView => null,
             var other => (Refusal)other,
         };
@@ -325,17 +330,17 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
 
     private Task<object> TakeAsync(ChannelId channelId, PayerId payer, Voucher voucher) => AskAsync(new PayeeChannelCommands.Take(channelId, payer, voucher));
 
-    // Not cancelled with the call: a voucher that may have been journalled must be answered for.
+    // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
     private async Task<object> AskAsync(IPayeeChannelMessage message)
     {
         if (!registry.TryGet<ActorKeys.PayeeChannels>(out var channels))
         {
-            return new Refusal(ErrorCodes.ChannelNotFound, "This peer takes no payments.");
+            return new Refusal(ErrorCodes.ChannelNotFound, "This peer does not accept payments.");
         }
 
         if (!ChannelIds.IsText(message.ChannelId.Value))
         {
-            return new Refusal(ErrorCodes.ChannelNotFound, "A voucher names its channel by 32 bytes.");
+            return new Refusal(ErrorCodes.ChannelNotFound, "Invalid channel id in the voucher: expected 32 bytes.");
         }
 
         try
@@ -344,11 +349,11 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, "The channel did not answer in time; try again.");
+            return new Refusal(ErrorCodes.Timeout, "The payment channel did not respond in time. Try again.");
         }
     }
 
-    // While it runs too, so that nobody can withhold it once the stream goes badly.
+    // Receipts are also issued mid-stream, so that a provider cannot withhold them after the stream goes wrong.
     private ByteString ReceiptFor(PeerId payer, string requestId, RunningStream stream) => calls.ReceiptFor(payer, requestId, stream.Tool, stream.Spent);
 
     private static Amount Limit(ulong micro, Currency currency) => new(Math.Min(micro, Amount.MaxMicroUnits), currency);

@@ -4,8 +4,8 @@ using System.Text;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Finds whose answer a JSON-RPC message is that is too long to be kept or too damaged to be parsed: the member <c>id</c> of the outermost
-/// object, wherever it stands. Takes the message in parts and keeps a few bytes.
+/// Extracts the top-level <c>id</c> from a JSON-RPC response that is too large to buffer or too malformed to parse. The id can be at any position. The scanner
+/// reads the message in chunks and buffers only a few bytes.
 /// </summary>
 internal sealed class AnswerId
 {
@@ -19,10 +19,10 @@ internal sealed class AnswerId
     private string? _id;
     private bool _isAnswer = true;
 
-    /// <summary>The id as JSON; null when there is none, and for a request or a notification.</summary>
+    /// <summary>The id as JSON text, or null if the message has no id or is a request or notification.</summary>
     public string? Value => _isAnswer ? _id : null;
 
-    /// <summary>Reads on.</summary>
+    /// <summary>Scans the next chunk of the message.</summary>
     public void Read(ReadOnlySpan<byte> part)
     {
         for (var i = 0; i < part.Length; i++)
@@ -38,7 +38,7 @@ internal sealed class AnswerId
             }
             else
             {
-                // Most of a long message is text.
+                // Most of a large message is string content, so skip to the next quote or backslash.
                 var end = part[i..].IndexOfAny((byte)'"', (byte)'\\');
                 if (end < 0)
                 {

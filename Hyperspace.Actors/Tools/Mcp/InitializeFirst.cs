@@ -6,8 +6,8 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// A transport on which the client opens with <c>initialize</c>. By itself it asks <c>server/discover</c> first: some servers end at that,
-/// and when one takes long to start, the client speaks an older revision with it, in which the same tool answers differently. See
+/// A transport that makes the MCP client start with <c>initialize</c> instead of <c>server/discover</c>. Some servers exit on <c>server/discover</c>. With a
+/// slow-starting server, that request also makes the client fall back to an older protocol revision, in which the same tool returns different results. See
 /// docs/decisions/ADR-0029-mcp-initialize-first.md.
 /// </summary>
 internal sealed class InitializeFirst(IClientTransport inner) : IClientTransport
@@ -25,7 +25,7 @@ internal sealed class InitializeFirst(IClientTransport inner) : IClientTransport
 
         public Task SendMessageAsync(JsonRpcMessage message, CancellationToken cancellationToken = default) =>
             message is JsonRpcRequest { Method: RequestMethods.ServerDiscover }
-                ? throw new McpProtocolException("The server is asked by initialize.", McpErrorCode.MethodNotFound)
+                ? throw new McpProtocolException("server/discover is disabled on this transport. Use initialize.", McpErrorCode.MethodNotFound)
                 : inner.SendMessageAsync(message, cancellationToken);
 
         public ValueTask DisposeAsync() => inner.DisposeAsync();

@@ -8,13 +8,15 @@ using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>A live connection to one MCP server, with what it last listed. Calls fail alone: nothing that a server answers ends the connection.</summary>
+/// <summary>
+/// An open connection to one MCP server, with its most recent tool list. A bad response fails only its own call and never closes the connection.
+/// </summary>
 internal sealed class McpConnection : IAsyncDisposable
 {
     private const int MaxPages = 256;
     private const int MaxListed = 16 * 1024 * 1024;
 
-    /// <summary>Ids of requests begin above those that the client library gives to its own.</summary>
+    /// <summary>The starting request id, chosen above the ids that the client library uses for its own requests.</summary>
     private const long FirstId = 1000;
 
     private const string StatelessSince = "2026-07-28";
@@ -46,28 +48,28 @@ internal sealed class McpConnection : IAsyncDisposable
         _listed = listed;
     }
 
-    /// <summary>The name that the server gives itself.</summary>
+    /// <summary>The name that the server reports.</summary>
     public string ServerName { get; private set; } = "mcp";
 
-    /// <summary>The server's tools, by their names there.</summary>
+    /// <summary>The server's tools, keyed by their names on the server.</summary>
     public IReadOnlyDictionary<string, McpTool> Tools => _tools!;
 
-    /// <summary>The process of a stdio server.</summary>
+    /// <summary>The process id of a stdio server, or null for an HTTP server.</summary>
     public int? ProcessId => _process?.Id;
 
-    /// <summary>False once the server is known to be gone.</summary>
+    /// <summary>Whether the connection is usable. False after the server's process exits or the client disconnects.</summary>
     public bool IsAlive => _process is not { HasExited: true } && !_client.Completion.IsCompleted;
 
     private bool IsStateless => string.CompareOrdinal(_client.NegotiatedProtocolVersion, StatelessSince) >= 0;
 
-    /// <summary>Connects and lists. Owns <paramref name="process"/>, also when it fails.</summary>
-    /// <param name="transport">How the server is reached.</param>
-    /// <param name="process">The server's process, if it has one here.</param>
-    /// <param name="time">The time.</param>
-    /// <param name="listed">Receives each list that differs from the one before it.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="IOException">The server can't be reached.</exception>
-    /// <exception cref="ModelContextProtocol.McpException">The server does not speak the protocol as it should.</exception>
+    /// <summary>Connects to a server and lists its tools. Takes ownership of <paramref name="process"/>, even on failure.</summary>
+    /// <param name="transport">The transport to the server.</param>
+    /// <param name="process">The server's process, or null if the server is remote.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="listed">Invoked whenever the tool list changes.</param>
+    /// <param name="cancellationToken">Cancels the connection attempt.</param>
+    /// <exception cref="IOException">The server is unreachable.</exception>
+    /// <exception cref="ModelContextProtocol.McpException">The server violated the MCP protocol.</exception>
     public static async Task<McpConnection> OpenAsync(
         IClientTransport transport,
         McpProcess? process,
@@ -86,7 +88,7 @@ internal sealed class McpConnection : IAsyncDisposable
                     {
                         ClientInfo = new Implementation { Name = "hyperspace", Version = "0.1.0" },
 
-                        // The caller's token is the only limit: what is spoken must not depend on how fast a server starts.
+                        // Only the caller's token limits the handshake. The negotiated version must not depend on how fast the server starts.
                         InitializationTimeout = McpServerSpec.LongestStart,
                         DiscoverProbeTimeout = Timeout.InfiniteTimeSpan,
                         Handlers = new() { NotificationHandlers = [new(NotificationMethods.ToolListChangedNotification, connection.OnListChanged)] },
@@ -107,7 +109,7 @@ internal sealed class McpConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Lists now, whatever is known.</summary>
+    /// <summary>Fetches the tool list, ignoring the cached list.</summary>
     public async Task RelistAsync(CancellationToken cancellationToken)
     {
         await _listing.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -122,8 +124,8 @@ internal sealed class McpConnection : IAsyncDisposable
     }
 
     /// <summary>
-    /// Lists again when the list is old or the server said that it changed. A server that is too busy to list is believed to be the
-    /// same, unless it said otherwise: then false.
+    /// Fetches the tool list if the cached list has expired or the server reported a change. If the fetch fails, the cached list stays in use. Returns false if
+    /// the server reported a change and the new list is unavailable.
     /// </summary>
     public async Task<bool> RefreshAsync(CancellationToken cancellationToken)
     {
@@ -148,7 +150,7 @@ internal sealed class McpConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Calls a tool by its name at the server. When the token is cancelled, the server is told.</summary>
+    /// <summary>Calls a tool by its name on the server. Cancellation is propagated to the server.</summary>
     public Task<JsonElement> CallAsync(string tool, string arguments, CancellationToken cancellationToken) =>
         RequestAsync(RequestMethods.ToolsCall, CallOf(tool, arguments), cancellationToken);
 
@@ -157,7 +159,7 @@ internal sealed class McpConnection : IAsyncDisposable
         var call = new JsonObject { ["name"] = tool, ["arguments"] = StrictJson.ParseNode(arguments) };
         if (TraceContext.Current is { } trace)
         {
-            // Where MCP has it; the library writes it only when somebody listens here.
+            // MCP carries the trace context in _meta. The library adds it only if this process has an activity listener.
             call["_meta"] = new JsonObject { [TraceContext.Field] = trace };
         }
 
@@ -189,12 +191,12 @@ internal sealed class McpConnection : IAsyncDisposable
         }
         catch (InvalidOperationException)
         {
-            // Since 2026-07-28 a server needn't say who it is.
+            // Server info is optional since protocol revision 2026-07-28.
             return ServerName;
         }
     }
 
-    // The library may drop its notice of a cancelled request on stdio, and sends none over HTTP: the server would go on for nobody.
+    // Cancellation is handled here because the library may drop its notification on stdio and sends none over HTTP, which leaves the server working.
     private async Task<JsonElement> RequestAsync(string method, JsonObject parameters, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -218,7 +220,7 @@ internal sealed class McpConnection : IAsyncDisposable
         }
     }
 
-    // Over HTTP a request is also ended by closing it; since 2026-07-28 that is the only way.
+    // Over HTTP, closing the request also cancels it. Since revision 2026-07-28, that is the only way to cancel.
     private async Task AbandonAsync(RequestId id, Task answer, CancellationTokenSource abandoned)
     {
         try
@@ -228,7 +230,7 @@ internal sealed class McpConnection : IAsyncDisposable
                 var notification = new JsonRpcNotification
                 {
                     Method = NotificationMethods.CancelledNotification,
-                    Params = new JsonObject { ["requestId"] = JsonSerializer.SerializeToNode(id), ["reason"] = "The caller's time is over." },
+                    Params = new JsonObject { ["requestId"] = JsonSerializer.SerializeToNode(id), ["reason"] = "The caller timed out." },
                 };
                 await _client.SendMessageAsync(notification, CancellationToken.None).WaitAsync(CancelTimeout, _time).ConfigureAwait(false);
             }
@@ -242,7 +244,7 @@ internal sealed class McpConnection : IAsyncDisposable
         }
         catch (Exception e) when (McpServers.IsServerFailure(e))
         {
-            // The answer that nobody waits for, or the server is gone: the next call finds out.
+            // Either the abandoned request failed, or the server is gone and the next call will detect it.
         }
     }
 
@@ -255,7 +257,7 @@ internal sealed class McpConnection : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    // Tells what the server lists, at first and when it says that this changed; less and less often when it keeps saying so.
+    // Reports the tool list initially and after each change notification. Backs off if notifications keep arriving.
     private async Task FollowAsync()
     {
         IReadOnlyDictionary<string, McpTool>? told = null;
@@ -313,7 +315,7 @@ internal sealed class McpConnection : IAsyncDisposable
                 {
                     length += tool.Description.Length + tool.InputSchema.Length;
                     tools[tool.Name] =
-                        length <= MaxListed ? Known(tool) : throw new IOException($"Its tools are described in more than {MaxListed} characters.");
+                        length <= MaxListed ? Known(tool) : throw new IOException($"The server's tool descriptions and schemas exceed {MaxListed} characters in total.");
                 }
 
                 cursor = answer.TryGetProperty("nextCursor", out var next) && next.ValueKind == JsonValueKind.String ? next.GetString() : null;
@@ -325,7 +327,7 @@ internal sealed class McpConnection : IAsyncDisposable
                 }
             }
 
-            throw new IOException($"The server's list of tools has no end after {MaxPages} pages.");
+            throw new IOException($"The server's tool list exceeds {MaxPages} pages.");
         }
         finally
         {
@@ -333,7 +335,7 @@ internal sealed class McpConnection : IAsyncDisposable
         }
     }
 
-    // Since 2026-07-28 some parameters of a call are also sent as headers; the library does that for tools that it was told of.
+    // Since revision 2026-07-28, some call parameters are also sent as headers. The library does this only for tools registered with it.
     private McpTool Known(McpTool tool)
     {
         if (_process is not null || !IsStateless || !tool.InputSchema.Contains("x-mcp-header", StringComparison.Ordinal))
@@ -348,7 +350,7 @@ internal sealed class McpConnection : IAsyncDisposable
         }
         catch (ArgumentException e)
         {
-            return tool with { Unusable = $"its schema asks for headers that can't be sent ({e.Message})" };
+            return tool with { Unusable = $"its schema requires headers that cannot be sent ({e.Message})" };
         }
     }
 

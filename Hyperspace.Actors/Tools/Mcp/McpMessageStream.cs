@@ -8,7 +8,7 @@ using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>How messages are told apart in what an MCP server sends.</summary>
+/// <summary>The framing that delimits messages in an MCP server's output.</summary>
 internal enum McpFraming
 {
     /// <summary>Each line is a message (stdio).</summary>
@@ -17,24 +17,26 @@ internal enum McpFraming
     /// <summary>Each server-sent event is a message.</summary>
     Events,
 
-    /// <summary>The whole is one message.</summary>
+    /// <summary>The entire body is one message.</summary>
     Whole,
 
-    /// <summary>There are none, as on an error page: only its length is bounded.</summary>
+    /// <summary>The body contains no messages, as on an error page. Only its length is limited.</summary>
     None,
 }
 
 /// <summary>
-/// What an MCP server sends, made such that no answer harms other calls. Over some answers the client library ends the connection, over
-/// others it passes in silence, so that their calls wait for nothing. An answer that is too long for this process, or that the library
-/// can't read, becomes the error of its own call; half a surrogate pair becomes U+FFFD.
+/// Sanitizes an MCP server's output so that a bad response cannot affect other calls. The client library closes the connection on some invalid responses and
+/// silently drops others, which leaves their calls hanging. This stream replaces an oversized or unparsable response with an error for that call, and replaces
+/// lone surrogates with U+FFFD.
 /// </summary>
 internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadOnlyStream(inner)
 {
-    /// <summary>Largest message, in bytes: some servers send a picture twice, as content and in the structured result, each time in base64.</summary>
+    /// <summary>
+    /// The maximum size of a message, in bytes. Allows for servers that send a base64 image twice, in both the content and the structured result.
+    /// </summary>
     public const int MaxMessage = 12 * 1024 * 1024;
 
-    /// <summary>The JSON-RPC code of the errors that stand for unusable answers.</summary>
+    /// <summary>The JSON-RPC error code of the errors that replace invalid responses.</summary>
     public const int Unusable = -32099;
 
     private const int KeptCapacity = 64 * 1024;
@@ -49,7 +51,7 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     private int _lineLength;
     private long _passed;
 
-    /// <summary>Puts this stream around the answers of an HTTP server.</summary>
+    /// <summary>Creates an HTTP handler that wraps each response body in this stream.</summary>
     public static WrappedResponses Answers(HttpMessageHandler inner) => new(inner, (body, response) => new McpMessageStream(body, FramingOf(response)));
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -90,7 +92,7 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
             _ => McpFraming.None,
         };
 
-    // True when it ends a message.
+    // Returns true if the consumed bytes complete a message.
     private bool TakePart()
     {
         var end = framing == McpFraming.Whole ? -1 : _unread.Span.IndexOf((byte)'\n');
@@ -149,7 +151,7 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     {
         _ready = _overlong is null
             ? Readable(MemoryMarshal.AsMemory(_message.WrittenMemory))
-            : ErrorOf(_overlong, $"The answer has more than {MaxMessage} bytes.") ?? default;
+            : ErrorOf(_overlong, $"The response exceeds {MaxMessage} bytes.") ?? default;
         _overlong = null;
         _handedOver = true;
     }
@@ -165,10 +167,10 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
 
         var id = new AnswerId();
         id.Read(json);
-        return ErrorOf(id, $"The answer can't be read: {fault}") ?? message;
+        return ErrorOf(id, $"The response could not be parsed: {fault}") ?? message;
     }
 
-    // Null for what is nobody's answer.
+    // Returns null if the message is not a response to any request.
     private ReadOnlyMemory<byte>? ErrorOf(AnswerId id, string reason)
     {
         if (id.Value is not { } value)

@@ -5,15 +5,15 @@ using System.Text;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// A stdio server's process. It ends with this object; when this process is killed, the server reads the end of its
-/// input, which MCP tells it to take as the end. It gets none of this peer's environment, which may hold secrets, but
-/// <see cref="Inherited"/> (and on Windows what every process there needs), besides what the spec gives it.
+/// The process of a stdio MCP server. Disposing this object stops the process. If the peer is killed, the server's input closes, which MCP defines as the
+/// shutdown signal. The peer's environment may contain secrets, so the server gets only the spec's variables and <see cref="Inherited"/>, which on Windows
+/// includes the variables that every process needs.
 /// </summary>
 internal sealed class McpProcess : IAsyncDisposable
 {
     private const int ErrorTail = 2000;
 
-    /// <summary>What a server needs of its surroundings to find its runtime, its files and its language.</summary>
+    /// <summary>The environment variables that a server inherits to locate its runtime, files and locale.</summary>
     private static readonly string[] Inherited = OperatingSystem.IsWindows()
         ?
         [
@@ -52,19 +52,19 @@ internal sealed class McpProcess : IAsyncDisposable
         _draining = DrainErrorsAsync();
     }
 
-    /// <summary>Where requests are written.</summary>
+    /// <summary>The server's standard input, which receives requests.</summary>
     public Stream Input => _process.StandardInput.BaseStream;
 
-    /// <summary>Where answers are read.</summary>
+    /// <summary>The server's standard output, which carries responses.</summary>
     public Stream Output => _process.StandardOutput.BaseStream;
 
-    /// <summary>The operating system's number of the process.</summary>
+    /// <summary>The operating system's process id.</summary>
     public int Id => _process.Id;
 
-    /// <summary>True when the process is gone.</summary>
+    /// <summary>Whether the process has exited or been disposed.</summary>
     public bool HasExited => _disposed || _process.HasExited;
 
-    /// <summary>The last that the server wrote to its error output.</summary>
+    /// <summary>The most recent output on the server's standard error.</summary>
     public string Errors
     {
         get
@@ -76,8 +76,8 @@ internal sealed class McpProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the command with the spec's environment and what it inherits.</summary>
-    /// <exception cref="IOException">It can't be started.</exception>
+    /// <summary>Starts the spec's command with the spec's environment and the inherited variables.</summary>
+    /// <exception cref="IOException">The process could not be started.</exception>
     public static McpProcess Start(McpServerSpec spec)
     {
         var start = new ProcessStartInfo(spec.Command!)
@@ -110,12 +110,12 @@ internal sealed class McpProcess : IAsyncDisposable
 
         try
         {
-            return new McpProcess(Process.Start(start) ?? throw new IOException($"'{spec.Command}' did not start."));
+            return new McpProcess(Process.Start(start) ?? throw new IOException($"Could not start '{spec.Command}'."));
         }
         catch (Win32Exception e)
         {
-            var advice = spec.Command!.Contains(' ', StringComparison.Ordinal) ? " (give its arguments in args)" : "";
-            throw new IOException($"'{spec.Command}' can't be started{advice}: {e.Message}", e);
+            var advice = spec.Command!.Contains(' ', StringComparison.Ordinal) ? " (pass its arguments separately in args)" : "";
+            throw new IOException($"Could not start '{spec.Command}'{advice}: {e.Message}", e);
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed class McpProcess : IAsyncDisposable
         }
         catch (IOException)
         {
-            // The server closed its end first.
+            // The server already closed its end of the pipe.
         }
 
         using var grace = new CancellationTokenSource(Grace);
@@ -146,7 +146,7 @@ internal sealed class McpProcess : IAsyncDisposable
         _process.Dispose();
     }
 
-    // A server whose error output nobody reads would block once the pipe is full.
+    // Standard error must be drained, or the server blocks when the pipe fills up.
     private async Task DrainErrorsAsync()
     {
         var buffer = new char[1024];

@@ -8,13 +8,13 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Turns answers to <c>tools/call</c> into runs, with their content blocks as they came; pure. Reads the JSON itself: the client library
-/// gives up a whole result over one block that it doesn't know, as later revisions of MCP will have.
+/// Converts <c>tools/call</c> responses to tool results and preserves their content blocks. Parses the JSON directly, because the client library rejects an
+/// entire result if it has an unknown block type, as later MCP revisions will.
 /// </summary>
 internal static class McpResults
 {
-    /// <summary>The run that an answer tells of, as far as it can be read.</summary>
-    /// <param name="result">The answer's result, as <see cref="McpMessageStream"/> lets it through.</param>
+    /// <summary>Converts a response to a tool result, skipping parts that cannot be parsed.</summary>
+    /// <param name="result">The response's result, as sanitized by <see cref="McpMessageStream"/>.</param>
     public static ToolRun ToRun(JsonElement result)
     {
         var content = default(JsonElement);
@@ -23,12 +23,12 @@ internal static class McpResults
             || (result.TryGetProperty("content", out content) && content.ValueKind is not (JsonValueKind.Array or JsonValueKind.Null))
         )
         {
-            return NoResult("It is no object with a list of content.");
+            return NoResult("expected an object with a content array.");
         }
 
         if (content.ValueKind == JsonValueKind.Undefined && result.TryGetProperty("task", out _))
         {
-            return NoResult("It is a task to be asked for later, which the bridge doesn't do.");
+            return NoResult("the response is an asynchronous task, which the bridge does not support.");
         }
 
         var given = content.ValueKind == JsonValueKind.Array ? content.EnumerateArray().Select(ContentBlocks.Read).ToList() : [];
@@ -38,7 +38,7 @@ internal static class McpResults
         var isWhole = blocks.Count == given.Count && (structured is not null || !hasStructured);
         if (!isWhole && blocks.Count == 0 && structured is null)
         {
-            return NoResult("Nothing of it can be read.");
+            return NoResult("none of its content could be parsed.");
         }
 
         var text = string.Join('\n', blocks.Select(b => ContentBlocks.TextOf(b) ?? $"[{ContentBlocks.Name(b)}]"));
@@ -49,10 +49,10 @@ internal static class McpResults
 
         var run =
             result.TryGetProperty("isError", out var isError) && isError.ValueKind == JsonValueKind.True
-                ? ToolRun.Failure(ErrorCodes.ToolFailed, text.Length > 0 ? text : "The tool failed and said nothing.", text, structured, blocks)
+                ? ToolRun.Failure(ErrorCodes.ToolFailed, text.Length > 0 ? text : "The tool failed without an error message.", text, structured, blocks)
                 : ToolRun.Success(text, structured, blocks);
-        return isWhole ? run : run with { LeftOut = run.LeftOut ?? "The MCP server sent parts of the result that can't be read." };
+        return isWhole ? run : run with { LeftOut = run.LeftOut ?? "Parts of the MCP server's result could not be parsed." };
     }
 
-    private static ToolRun NoResult(string why) => ToolRun.Failure(ErrorCodes.BridgeFailed, $"The MCP server's answer is no MCP result: {why}");
+    private static ToolRun NoResult(string why) => ToolRun.Failure(ErrorCodes.BridgeFailed, $"Invalid result from the MCP server: {why}");
 }

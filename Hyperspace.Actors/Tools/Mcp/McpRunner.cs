@@ -13,16 +13,16 @@ using ModelContextProtocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>What a runner needs to find a server's tool again: written into a tool's <see cref="ToolProvider"/>.</summary>
+/// <summary>The settings that identify a tool on an MCP server, stored in the tool's <see cref="ToolProvider"/>.</summary>
 /// <param name="Server">The server's key.</param>
-/// <param name="Tool">The tool's name at the server.</param>
-/// <param name="Pin">The tool's pin when it was registered.</param>
+/// <param name="Tool">The tool's name on the server.</param>
+/// <param name="Pin">The hash of the tool's description and schema at registration.</param>
 internal sealed record McpToolConfiguration(string Server, string Tool, string Pin)
 {
-    // Each call reads its tool's twice; an entry goes with the tool.
+    // Each call parses its tool's configuration twice. An entry is collected together with its tool.
     private static readonly ConditionalWeakTable<string, McpToolConfiguration> Parsed = [];
 
-    /// <summary>Whether the server keeps nothing between calls, so that processes that stand by may run it, too.</summary>
+    /// <summary>Whether the server keeps no state between calls, which allows followers to run it too.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsStateless { get; init; }
 
@@ -32,14 +32,14 @@ internal sealed record McpToolConfiguration(string Server, string Tool, string P
     public override string ToString() => JsonSerializer.Serialize(this, JsonSerializerOptions.Web);
 }
 
-/// <summary>Provider type "mcp": calls a tool of a registered MCP server, here or at a process that stands by.</summary>
-/// <param name="servers">Those that run here.</param>
-/// <param name="processes">Tells where a call runs.</param>
+/// <summary>The runner for provider type "mcp". Calls a tool of a registered MCP server in this process or on a follower.</summary>
+/// <param name="servers">The MCP servers that run in this process.</param>
+/// <param name="processes">Selects the process that runs each call.</param>
 internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) : IToolRunner
 {
     public const string TypeName = "mcp";
 
-    // What the client library puts before every server's message.
+    // The prefix that the client library adds to every server error message.
     private const string Remote = "Request failed (remote): ";
 
     public string Type => TypeName;
@@ -47,7 +47,7 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
     public Refusal? Accept(string configuration) =>
         McpToolConfiguration.Parse(configuration) is { Server.Length: > 0, Tool.Length: > 0, Pin.Length: 64 }
             ? null
-            : new Refusal(ErrorCodes.InvalidParams, "Tools of MCP servers are registered with bridge.registerMCPServer.");
+            : new Refusal(ErrorCodes.InvalidParams, "MCP tools cannot be registered directly. Use bridge.registerMCPServer.");
 
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
         (await ResolveAsync(definition, McpToolConfiguration.Parse(configuration), cancellationToken).ConfigureAwait(false)).Refusal;
@@ -102,7 +102,7 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
                     continue;
                 }
 
-                return ToolRun.Failure(ErrorCodes.BridgeFailed, $"The MCP server broke off, so whether it ran the tool is unknown: {e.Message}");
+                return ToolRun.Failure(ErrorCodes.BridgeFailed, $"The connection to the MCP server failed, so it is unknown whether the tool ran: {e.Message}");
             }
         }
     }
@@ -125,21 +125,20 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
                 null,
                 new Refusal(
                     ErrorCodes.BridgeFailed,
-                    $"The MCP server lists no tool '{config.Tool}' any more; call bridge.registerMCPServer again or unregister '{definition.Name}'."
+                    $"The MCP server no longer lists the tool '{config.Tool}'. Call bridge.registerMCPServer again, or unregister '{definition.Name}'."
                 )
             );
         }
 
-        // Pins of earlier builds were made in another way; what was approved stands in the definition.
+        // Earlier builds computed pins differently, so on a mismatch compare against the approved definition.
         return tool.Pin == config.Pin || tool.ChangesSince(definition) is not { } changes
             ? (connection, null)
             : (
                 null,
                 new Refusal(
                     ErrorCodes.BridgeFailed,
-                    $"The MCP server changed '{definition.Name}' after it was registered, so it is blocked; "
-                        + "review it and call bridge.registerMCPServer again to accept it. "
-                        + $"Changed: {changes}."
+                    $"Tool '{definition.Name}' is blocked because the MCP server changed it after registration. "
+                        + $"Review the changes, then call bridge.registerMCPServer again to accept them. Changes: {changes}."
                 )
             );
     }
@@ -159,14 +158,14 @@ internal sealed class McpRunner(McpServers servers, StandbyProcesses processes) 
     private static string WordsOf(McpProtocolException e)
     {
         var words = e.Message.StartsWith(Remote, StringComparison.Ordinal) ? e.Message[Remote.Length..] : e.Message;
-        return (int)e.ErrorCode == McpMessageStream.Unusable ? words : $"The MCP server refused the call ({(int)e.ErrorCode}): {words}";
+        return (int)e.ErrorCode == McpMessageStream.Unusable ? words : $"The MCP server rejected the call ({(int)e.ErrorCode}): {words}";
     }
 
-    // What transports say to a session of before their restart; they say it before any tool runs.
+    // After a restart, server transports return these errors for old sessions, before any tool runs.
     private static bool IsLostSession(McpProtocolException e) =>
         (int)e.ErrorCode is -32000 or -32001 && e.Message.Contains("session", StringComparison.OrdinalIgnoreCase);
 
-    // Only then may the same call be sent again: the server has not seen it.
+    // A call is safe to resend only if the server never received it.
     private static bool NeverArrived(Exception e) =>
         e
             is HttpRequestException { StatusCode: HttpStatusCode.NotFound }

@@ -5,15 +5,15 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// One server: its connection, opened when it is first needed and again after it broke. It starts in its own time, whoever waits for it;
-/// one that keeps failing is left alone for a while (1 s, doubling to 30 s) instead of being started at each call.
+/// Manages the connection to one MCP server. The connection is opened on first use and reopened after a failure. Startup continues even if callers stop
+/// waiting. Repeated failures back off exponentially from 1 s to 30 s, instead of restarting the server on every call.
 /// </summary>
-/// <param name="spec">How it is reached.</param>
-/// <param name="time">The time.</param>
-/// <param name="previous">Ends when the server that this one replaces is gone: two may not run beside each other.</param>
-/// <param name="listed">Receives each list of tools that differs from the one before it.</param>
-/// <param name="warn">Receives why it can't be used, in a sentence without secrets.</param>
-/// <param name="begin">Tells others how long a start takes: programs like npx download the server first.</param>
+/// <param name="spec">The server's connection settings.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="previous">Completes when the instance that this one replaces has stopped. Two instances must not run concurrently.</param>
+/// <param name="listed">Invoked whenever the tool list changes.</param>
+/// <param name="warn">Receives a warning, with secrets redacted, when the server fails to start.</param>
+/// <param name="begin">Reports startup progress. Launchers such as npx download the server first, which can be slow.</param>
 internal sealed class McpServer(
     McpServerSpec spec,
     TimeProvider time,
@@ -36,10 +36,10 @@ internal sealed class McpServer(
     private int _failures;
     private DateTimeOffset _retryAt;
 
-    /// <summary>How it is reached.</summary>
+    /// <summary>The server's connection settings.</summary>
     public McpServerSpec Spec => spec;
 
-    /// <summary>True while there is a live connection.</summary>
+    /// <summary>Whether the server is connected.</summary>
     public bool IsConnected
     {
         get
@@ -51,7 +51,7 @@ internal sealed class McpServer(
         }
     }
 
-    /// <summary>What it lists; null while there is no live connection.</summary>
+    /// <summary>The server's tools, or null if the server is not connected.</summary>
     public IReadOnlyCollection<McpTool>? Tools
     {
         get
@@ -63,7 +63,7 @@ internal sealed class McpServer(
         }
     }
 
-    /// <summary>True when it could not be reached when that was tried last.</summary>
+    /// <summary>Whether the last connection attempt failed.</summary>
     public bool IsFailing
     {
         get
@@ -75,10 +75,10 @@ internal sealed class McpServer(
         }
     }
 
-    /// <summary>The live connection, or why there is none.</summary>
-    /// <param name="timeout">How long to wait for a server that is starting.</param>
-    /// <param name="insist">True also starts one that failed a moment ago.</param>
-    /// <param name="cancellationToken">Ends the waiting, not the start.</param>
+    /// <summary>Returns the open connection, starting the server if necessary, or a refusal if the server is unavailable.</summary>
+    /// <param name="timeout">The maximum time to wait for the server to start.</param>
+    /// <param name="insist">Whether to start the server even during the backoff after a failure.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the server's startup.</param>
     public async Task<(McpConnection? Connection, Refusal? Refusal)> ConnectAsync(TimeSpan timeout, bool insist, CancellationToken cancellationToken)
     {
         Task opening;
@@ -91,14 +91,14 @@ internal sealed class McpServer(
 
             if (_stopping.IsCancellationRequested)
             {
-                return (null, new Refusal(ErrorCodes.BridgeFailed, "The MCP server is being ended; try again in a moment."));
+                return (null, new Refusal(ErrorCodes.BridgeFailed, "The MCP server is shutting down. Try again shortly."));
             }
 
             if (_opening.IsCompleted)
             {
                 if (!insist && _retryAt > time.GetUtcNow())
                 {
-                    return (null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server can't be used; it is tried again after {_retryAt:O}: {_lastError}"));
+                    return (null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable and will be retried after {_retryAt:O}. Last error: {_lastError}"));
                 }
 
                 var broken = _connection;
@@ -116,19 +116,19 @@ internal sealed class McpServer(
         }
         catch (TimeoutException)
         {
-            return (null, new Refusal(ErrorCodes.BridgeStarting, $"{Waiting()} Try again in a moment."));
+            return (null, new Refusal(ErrorCodes.BridgeStarting, $"{Waiting()} Try again shortly."));
         }
 
         lock (_gate)
         {
             return _connection is { } connection
                 ? (connection, null)
-                : (null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server can't be used; check its command or address: {_lastError}"));
+                : (null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server is unavailable. Check its command or URL. Last error: {_lastError}"));
         }
     }
 
-    /// <summary>How it does: one that is connected is asked for its tools now, as its credentials may have run out since.</summary>
-    /// <param name="name">What it is called.</param>
+    /// <summary>Checks the server's health. Lists the tools of a connected server again, because its credentials may have expired.</summary>
+    /// <param name="name">The server name to report in the status.</param>
     public async Task<McpServerStatus> CheckAsync(string name)
     {
         var (connection, refusal) = await ConnectAsync(CheckTimeout, insist: false, CancellationToken.None).ConfigureAwait(false);
@@ -150,12 +150,12 @@ internal sealed class McpServer(
         }
         catch (Exception e) when (McpServers.IsServerFailure(e))
         {
-            var reason = limit.IsCancellationRequested ? $"It does not answer within {CheckTimeout.TotalSeconds:0} s." : McpStart.ReasonOf(e);
+            var reason = limit.IsCancellationRequested ? $"The server did not respond within {CheckTimeout.TotalSeconds:0} s." : McpStart.ReasonOf(e);
             return new McpServerStatus(name, spec.Redact(reason), McpStart.WantsCredentials(e));
         }
     }
 
-    /// <summary>Closes a connection that failed, unless another has replaced it already.</summary>
+    /// <summary>Closes a failed connection, unless it has already been replaced.</summary>
     public async Task DropAsync(McpConnection failed)
     {
         lock (_gate)
@@ -186,10 +186,11 @@ internal sealed class McpServer(
 
     private string Waiting()
     {
-        var words = _start!.LastWords is { Length: > 0 } said ? $" It said last: {spec.Redact(said)}" : "";
+        var words = _start!.LastWords is { Length: > 0 } said ? $" Last output: {spec.Redact(said)}" : "";
         return spec.Command is null
-            ? $"The MCP server at {spec.Label} has not answered for {_start.Elapsed.TotalSeconds:0} s; it is still waited for."
-            : $"The MCP server {spec.Label} is still starting after {_start.Elapsed.TotalSeconds:0} s; it runs, and may be downloading what it needs.{words}";
+            ? $"Still waiting for the MCP server at {spec.Label} to respond after {_start.Elapsed.TotalSeconds:0} s."
+            : $"The MCP server {spec.Label} is still starting after {_start.Elapsed.TotalSeconds:0} s. "
+                + $"The process is running and may be downloading dependencies.{words}";
     }
 
     private async Task OpenAsync(McpStart start, McpConnection? broken)
@@ -203,7 +204,7 @@ internal sealed class McpServer(
         using var limit = new CancellationTokenSource(McpServerSpec.LongestStart, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stopping.Token);
         using var work = begin?.Invoke(
-            spec.Command is null ? $"Reaching the MCP server at {spec.Label}" : $"Starting the MCP server {spec.Label}, which may download what it needs",
+            spec.Command is null ? $"Connecting to the MCP server at {spec.Label}" : $"Starting the MCP server {spec.Label}, which may download dependencies",
             () => spec.Redact(start.LastWords)
         );
         try
@@ -219,7 +220,7 @@ internal sealed class McpServer(
             lock (_gate)
             {
                 _lastError = spec.Redact(
-                    limit.IsCancellationRequested ? $"it did not answer within {McpServerSpec.LongestStart.TotalMinutes:0} minutes" : e.Message
+                    limit.IsCancellationRequested ? $"The server did not respond within {McpServerSpec.LongestStart.TotalMinutes:0} minutes." : e.Message
                 );
                 _wantsCredentials = e.InnerException is { } last && McpStart.WantsCredentials(last);
                 _retryAt = time.GetUtcNow() + TimeSpan.FromSeconds(Math.Min(LongestPause.TotalSeconds, Math.Pow(2, _failures++)));
@@ -227,7 +228,7 @@ internal sealed class McpServer(
 
             if (!_stopping.IsCancellationRequested)
             {
-                warn($"The MCP server {spec.Label} can't be used: {_lastError}");
+                warn($"MCP server {spec.Label} is unavailable: {_lastError}");
             }
         }
     }

@@ -6,63 +6,67 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>How an MCP server is reached. Environment and headers may hold secrets: they are journalled, never logged or told.</summary>
-/// <param name="Url"><c>stdio://COMMAND</c> or <c>http(s)://…</c>.</param>
-/// <param name="Args">Arguments of the command.</param>
-/// <param name="Env">Environment of the command, beside PATH, HOME, LANG and TMPDIR; nothing else of this peer's environment reaches it.</param>
+/// <summary>
+/// The connection settings of an MCP server. The environment and headers may contain secrets, so they are persisted but never logged or returned.
+/// </summary>
+/// <param name="Url">The server's URL: <c>stdio://COMMAND</c> or <c>http(s)://…</c>.</param>
+/// <param name="Args">The command's arguments.</param>
+/// <param name="Env">
+/// The command's environment variables, in addition to PATH, HOME, LANG and TMPDIR. The command inherits nothing else from this peer's environment.
+/// </param>
 internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IReadOnlyDictionary<string, string> Env)
 {
-    /// <summary>How long a process may take to answer, whoever waits for it: it may have to be downloaded first.</summary>
+    /// <summary>The maximum time for a server to start, regardless of how long callers wait. Allows for downloading the server first.</summary>
     public static readonly TimeSpan LongestStart = TimeSpan.FromMinutes(15);
 
     private const string StdioScheme = "stdio://";
     private const int ShortestSecret = 6;
 
-    /// <summary>Headers of each request to an HTTP server.</summary>
+    /// <summary>The headers to add to each request to an HTTP server.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>Names the server on this peer: the same command or address is the same server.</summary>
+    /// <summary>The key that identifies the server on this peer. Specs with the same URL and arguments have the same key.</summary>
     public string Key => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(new object[] { Url, Args }))))[..16];
 
-    /// <summary>The command of a stdio server, else null.</summary>
+    /// <summary>The command of a stdio server, or null for other servers.</summary>
     public string? Command => Url.StartsWith(StdioScheme, StringComparison.OrdinalIgnoreCase) ? Url[StdioScheme.Length..] : null;
 
-    /// <summary>The address of a streamable HTTP server, else null.</summary>
+    /// <summary>The URL of a streamable HTTP server, or null for other servers.</summary>
     public Uri? Endpoint => Uri.TryCreate(Url, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https" ? uri : null;
 
-    /// <summary>What the server is called where others may read it: its arguments and the rest of its address may hold secrets, too.</summary>
+    /// <summary>A display name that is safe for logs and errors. Omits the arguments and the URL's path and query, which may contain secrets.</summary>
     public string Label => Command is { } command ? $"'{Path.GetFileName(command)}'" : $"{Endpoint?.GetLeftPart(UriPartial.Authority)}";
 
-    /// <summary>Null when the spec is within its limits.</summary>
+    /// <summary>Validates the spec. Returns a refusal, or null if the spec is valid.</summary>
     public Refusal? Check() =>
         this switch
         {
-            { Url.Length: > 2048 } => new Refusal(ErrorCodes.TooLarge, "The server's url has at most 2048 characters."),
+            { Url.Length: > 2048 } => new Refusal(ErrorCodes.TooLarge, "The server's url exceeds 2048 characters."),
             { Args.Count: > 64 } or { Env.Count: > 64 } or { Headers.Count: > 64 } => new Refusal(
                 ErrorCodes.TooLarge,
-                "A server takes at most 64 arguments, 64 environment variables and 64 headers."
+                "Too many arguments, environment variables or headers; the maximum is 64 of each."
             ),
             _ when Args.Any(a => a.Length > 8192) || Env.Any(e => e.Key.Length is 0 or > 256 || e.Value.Length > 32768) => new Refusal(
                 ErrorCodes.TooLarge,
-                "An argument has at most 8192 characters, an environment variable 32768."
+                "Invalid args or env: expected at most 8192 characters per argument, 1 to 256 per variable name and at most 32768 per variable value."
             ),
-            { Command.Length: > 0, Headers.Count: > 0 } => new Refusal(ErrorCodes.InvalidParams, "A command takes no headers; give it what it needs in env."),
+            { Command.Length: > 0, Headers.Count: > 0 } => new Refusal(ErrorCodes.InvalidParams, "A stdio server does not accept headers. Use env instead."),
             { Endpoint: not null } when Args.Count > 0 || Env.Count > 0 => new Refusal(
                 ErrorCodes.InvalidParams,
-                "An HTTP server takes neither args nor env; give it what it needs in headers."
+                "An HTTP server does not accept args or env. Use headers instead."
             ),
             { Endpoint: not null } when Headers.Keys.FirstOrDefault(name => !IsHeader(name, Headers[name])) is { } bad => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"'{bad}' can't be sent as a header: its name or its value is none, or HTTP sets it itself."
+                $"Invalid header '{bad}': the name or value is malformed, or the HTTP client sets this header itself."
             ),
             { Command.Length: > 0 } or { Endpoint: not null } => null,
-            _ => new Refusal(ErrorCodes.InvalidParams, "The server's url is stdio://COMMAND, http://… or https://…."),
+            _ => new Refusal(ErrorCodes.InvalidParams, "Invalid server url: expected stdio://COMMAND, http://… or https://…."),
         };
 
-    /// <summary>True when both reach the same server in the same way.</summary>
+    /// <summary>Returns whether both specs have the same server, environment and headers.</summary>
     public bool IsSame(McpServerSpec other) => Key == other.Key && IsSame(Env, other.Env) && IsSame(Headers, other.Headers);
 
-    /// <summary>What a server said, without the secrets that it was given.</summary>
+    /// <summary>Removes this spec's environment and header values from a server's output.</summary>
     public string Redact(string text) =>
         Env
             .Values.Concat(Headers.Values)

@@ -7,24 +7,27 @@ using ModelContextProtocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>The MCP servers of this peer by their keys, each with one connection.</summary>
-/// <param name="time">The time.</param>
-/// <param name="warn">Receives why a server can't be used, in a sentence without secrets.</param>
-/// <param name="begin">Tells others how long a start takes.</param>
+/// <summary>The pool of this peer's MCP servers, with one connection per server key.</summary>
+/// <param name="time">The time provider.</param>
+/// <param name="warn">Receives a warning, with secrets redacted, when a server fails to start.</param>
+/// <param name="begin">Reports the progress of a server's startup.</param>
 internal sealed class McpServers(TimeProvider time, Action<string>? warn = null, BeginWork? begin = null) : IAsyncDisposable
 {
-    /// <summary>How long a call waits for a server that is starting.</summary>
+    /// <summary>The maximum time that a call waits for a server to start.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, McpServer> _servers = new(StringComparer.Ordinal);
 
-    /// <summary>The servers that are known.</summary>
+    /// <summary>The keys of the servers in the pool.</summary>
     public IReadOnlyCollection<string> Keys => [.. _servers.Keys];
 
-    /// <summary>Receives each list of a server's tools that differs from the one before it, also the first after a start.</summary>
+    /// <summary>The callback invoked with a server's key and tools after the server starts and whenever its tool list changes.</summary>
     public Action<string, IReadOnlyCollection<McpTool>>? Listed { get; set; }
 
-    /// <summary>Makes a server known; its key is what runner configurations name. Nothing is started yet. Other secrets than before mean a new start.</summary>
+    /// <summary>
+    /// Adds a server to the pool without starting it. Runner configurations refer to the server by its key. If the environment or headers have changed, the
+    /// existing instance is stopped and replaced.
+    /// </summary>
     public void Add(McpServerSpec spec)
     {
         var key = spec.Key;
@@ -36,7 +39,7 @@ internal sealed class McpServers(TimeProvider time, Action<string>? warn = null,
         }
     }
 
-    /// <summary>Starts a server, and nobody waits for it; of one that runs <see cref="Listed"/> is told what it lists.</summary>
+    /// <summary>Starts a server in the background. If the server is already running, invokes <see cref="Listed"/> with its current tools.</summary>
     public void Start(string key)
     {
         if (_servers[key].Tools is { } tools)
@@ -49,28 +52,27 @@ internal sealed class McpServers(TimeProvider time, Action<string>? warn = null,
         }
     }
 
-    /// <summary>How a server is reached; null: it is not known.</summary>
+    /// <summary>Returns a server's connection settings, or null if the server is not in the pool.</summary>
     public McpServerSpec? SpecOf(string key) => _servers.GetValueOrDefault(key)?.Spec;
 
-    /// <summary>Whether a server can be called at once.</summary>
+    /// <summary>Returns whether a server is connected and can be called immediately.</summary>
     public bool IsConnected(string key) => _servers.TryGetValue(key, out var server) && server.IsConnected;
 
-    /// <summary>How a server does: one that is connected is asked for its tools now.</summary>
+    /// <summary>Checks a server's health. Lists the tools of a connected server again.</summary>
     public async Task<McpServerStatus> CheckAsync(string key, string name) =>
         _servers.TryGetValue(key, out var server) ? await server.CheckAsync(name).ConfigureAwait(false) : new McpServerStatus(name);
 
-    /// <summary>Whether a server could not be reached when that was tried last.</summary>
+    /// <summary>Returns whether the last attempt to connect to a server failed.</summary>
     public bool IsFailing(string key) => _servers.TryGetValue(key, out var server) && server.IsFailing;
 
     /// <summary>
-    /// The live connection of a server for a call, or why there is none. What a server says of itself is not told here: callers are
-    /// strangers, too.
+    /// Returns a server's connection for a tool call, or a refusal. The refusal omits the server's own error output, because the caller may be untrusted.
     /// </summary>
     public async Task<(McpConnection? Connection, Refusal? Refusal)> ConnectAsync(string key, CancellationToken cancellationToken)
     {
         if (!_servers.TryGetValue(key, out var server))
         {
-            return (null, new Refusal(ErrorCodes.BridgeFailed, "The MCP server of this tool is not registered any more; call bridge.registerMCPServer again."));
+            return (null, new Refusal(ErrorCodes.BridgeFailed, "This tool's MCP server is no longer registered. Call bridge.registerMCPServer again."));
         }
 
         var (connection, refusal) = await server.ConnectAsync(CallTimeout, insist: false, cancellationToken).ConfigureAwait(false);
@@ -82,26 +84,28 @@ internal sealed class McpServers(TimeProvider time, Action<string>? warn = null,
                 {
                     Message =
                         refusal.Code == ErrorCodes.BridgeStarting
-                            ? "The MCP server of this tool is still starting; try again in a moment."
-                            : "The MCP server of this tool can't be used now; try again in a minute. Its peer's log says why.",
+                            ? "This tool's MCP server is still starting. Try again shortly."
+                            : "This tool's MCP server is unavailable. Try again in a minute. The provider's log has the details.",
                 }
             );
         }
 
         return await connection.RefreshAsync(cancellationToken).ConfigureAwait(false)
             ? (connection, null)
-            : (null, new Refusal(ErrorCodes.BridgeFailed, "The MCP server said that its tools changed, and does not say how; try again in a moment."));
+            : (null, new Refusal(ErrorCodes.BridgeFailed, "The MCP server reported that its tools changed, but did not return the new list. Try again shortly."));
     }
 
-    /// <summary>The server with what it lists now, for a registration; or why it can't be had, in its own words.</summary>
-    /// <param name="key">The server, made known before.</param>
-    /// <param name="timeout">How long to wait for it to start.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <summary>
+    /// Connects to a server and fetches its current tools for a registration. On failure, returns a refusal that includes the server's error.
+    /// </summary>
+    /// <param name="key">The key of a server that was already added to the pool.</param>
+    /// <param name="timeout">The maximum time to wait for the server to start.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task<(McpConnection? Connection, Refusal? Refusal)> ListAsync(string key, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (!_servers.TryGetValue(key, out var server))
         {
-            return (null, new Refusal(ErrorCodes.Conflict, "The MCP server was removed while it was being registered; register it again."));
+            return (null, new Refusal(ErrorCodes.Conflict, "The MCP server was removed during registration. Register it again."));
         }
 
         var before = server.IsConnected;
@@ -118,14 +122,14 @@ internal sealed class McpServers(TimeProvider time, Action<string>? warn = null,
         }
         catch (Exception e) when (IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
         {
-            return (null, new Refusal(ErrorCodes.BridgeFailed, $"The MCP server does not list its tools: {server.Spec.Redact(e.Message)}"));
+            return (null, new Refusal(ErrorCodes.BridgeFailed, $"Could not list the MCP server's tools: {server.Spec.Redact(e.Message)}"));
         }
     }
 
-    /// <summary>Closes a connection that failed, unless another has replaced it already.</summary>
+    /// <summary>Closes a failed connection, unless it has already been replaced.</summary>
     public Task DropAsync(string key, McpConnection failed) => _servers.TryGetValue(key, out var server) ? server.DropAsync(failed) : Task.CompletedTask;
 
-    /// <summary>Forgets a server and ends its process.</summary>
+    /// <summary>Removes a server from the pool and stops its process.</summary>
     public async Task RemoveAsync(string key)
     {
         if (_servers.TryRemove(key, out var server))
@@ -137,8 +141,8 @@ internal sealed class McpServers(TimeProvider time, Action<string>? warn = null,
     public async ValueTask DisposeAsync() => await Task.WhenAll(_servers.Keys.ToList().ConvertAll(RemoveAsync)).ConfigureAwait(false);
 
     /// <summary>
-    /// True for the ways in which a connection or a server's answer fails; anything else is a defect of ours. The client
-    /// library throws argument exceptions for tools whose schema is not that of an object.
+    /// Returns whether an exception was caused by the connection or the server's response. Any other exception is a bug in this peer. Argument exceptions are
+    /// included because the client library throws them for tools whose schema is not an object schema.
     /// </summary>
     internal static bool IsServerFailure(Exception e) =>
         e

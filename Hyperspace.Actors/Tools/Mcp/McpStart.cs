@@ -5,9 +5,9 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// The first exchange with a server. Each is asked by <c>initialize</c>, and one that refuses that by <c>server/discover</c>. Whatever an HTTP
-/// server said, it is asked once more, since one that slept may fail its first requests, and at last by the HTTP+SSE transport of 2024.
-/// See docs/decisions/ADR-0029-mcp-initialize-first.md.
+/// Performs the handshake with an MCP server. Tries <c>initialize</c> first, then <c>server/discover</c>. For an HTTP server, then retries <c>initialize</c>,
+/// because a server waking from sleep may fail its first requests, and finally tries the 2024 HTTP+SSE transport. See
+/// docs/decisions/ADR-0029-mcp-initialize-first.md.
 /// </summary>
 internal sealed class McpStart(McpServerSpec spec, TimeProvider time, Action<IReadOnlyCollection<McpTool>> listed)
 {
@@ -24,14 +24,14 @@ internal sealed class McpStart(McpServerSpec spec, TimeProvider time, Action<IRe
         ServerSentEvents,
     }
 
-    /// <summary>How long it has taken so far.</summary>
+    /// <summary>The time elapsed since the handshake started.</summary>
     public TimeSpan Elapsed => time.GetUtcNow() - _since;
 
-    /// <summary>What the server's process said last on its error output; empty when it has none.</summary>
+    /// <summary>The most recent standard error output of the server's process, or an empty string if there is none.</summary>
     public string LastWords => _process?.Errors ?? "";
 
-    /// <summary>The connection.</summary>
-    /// <exception cref="IOException">There is none; the message says what each handshake came to, and the inner exception is the last one's.</exception>
+    /// <summary>Tries each handshake in turn and returns the first successful connection.</summary>
+    /// <exception cref="IOException">No handshake succeeded. The message lists each failure, and the inner exception is the last failure.</exception>
     public async Task<McpConnection> OpenAsync(CancellationToken cancellationToken)
     {
         var failures = new List<string>();
@@ -52,7 +52,7 @@ internal sealed class McpStart(McpServerSpec spec, TimeProvider time, Action<IRe
             }
         }
 
-        var words = LastWords is { Length: > 0 } said ? $" The server's last words: {said}" : "";
+        var words = LastWords is { Length: > 0 } said ? $" Last server output: {said}" : "";
         throw new IOException(string.Join(" Then: ", failures.Distinct()) + words, last);
     }
 
@@ -86,11 +86,11 @@ internal sealed class McpStart(McpServerSpec spec, TimeProvider time, Action<IRe
     private Task<McpConnection> OpenAsync(Handshake handshake, IClientTransport transport, McpProcess? process, CancellationToken cancellationToken) =>
         McpConnection.OpenAsync(handshake == Handshake.Discover ? transport : new InitializeFirst(transport), process, time, listed, cancellationToken);
 
-    /// <summary>What a failure says to the operator.</summary>
+    /// <summary>Returns a description of a failure for the operator.</summary>
     public static string ReasonOf(Exception failure) =>
-        WantsCredentials(failure) ? "It wants other credentials: give them in headers, as {\"Authorization\":\"Bearer …\"}." : failure.Message;
+        WantsCredentials(failure) ? "The server requires valid credentials. Pass them in headers, such as {\"Authorization\":\"Bearer …\"}." : failure.Message;
 
-    /// <summary>Whether a server refused the credentials that it was given.</summary>
+    /// <summary>Returns whether a server rejected the request with HTTP 401 or 403.</summary>
     public static bool WantsCredentials(Exception failure) =>
         failure is HttpRequestException { StatusCode: HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden };
 
@@ -101,6 +101,6 @@ internal sealed class McpStart(McpServerSpec spec, TimeProvider time, Action<IRe
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError
             };
 
-    // A command that isn't there and an address where nobody is stay so, and credentials don't appear.
+    // Another handshake cannot fix a missing command, an unreachable address or rejected credentials.
     private bool MayTakeAnother(Exception failure) => spec.Command is null ? !WantsCredentials(failure) && !IsNobodyThere(failure) : _process is not null;
 }

@@ -7,24 +7,24 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>A tool as its server listed it.</summary>
-/// <param name="Name">Its name at the server.</param>
-/// <param name="Description">What it does.</param>
-/// <param name="InputSchema">JSON Schema, as JSON text.</param>
+/// <summary>A tool as listed by an MCP server.</summary>
+/// <param name="Name">The tool's name on the server.</param>
+/// <param name="Description">The tool's description.</param>
+/// <param name="InputSchema">The JSON Schema of the tool's parameters, as JSON text.</param>
 internal sealed record McpTool(string Name, string Description, string InputSchema)
 {
     private const int MaxChanges = 5;
 
-    /// <summary>Why the bridge can't run it; null when it can.</summary>
+    /// <summary>The reason that the bridge cannot run the tool, or null if the tool is supported.</summary>
     public string? Unusable { get; init; }
 
     /// <summary>
-    /// SHA-256 over description and schema. It is kept at registration, so that a server can't swap what a model is told
-    /// after someone approved it ("rug pull").
+    /// The SHA-256 hash of the description and schema. The hash is stored at registration, so that a server cannot change the text that models see after
+    /// approval (a "rug pull").
     /// </summary>
     public string Pin { get; } = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Description}\n{CanonicalSchema.TextOf(InputSchema)}")));
 
-    /// <summary>What differs from the tool that was approved, in a bounded sentence; null when nothing does.</summary>
+    /// <summary>Returns a length-limited description of the differences from the approved definition, or null if there are none.</summary>
     public string? ChangesSince(ToolDefinition approved)
     {
         var before = new McpTool(Name, approved.Description, approved.InputSchema);
@@ -42,12 +42,12 @@ internal sealed record McpTool(string Name, string Description, string InputSche
         return string.Join("; ", changes.Take(MaxChanges)) + (changes.Count > MaxChanges ? "; and more" : "");
     }
 
-    /// <summary>The tools of an answer to <c>tools/list</c>. What has no name can't be called and is left out.</summary>
-    /// <exception cref="FormatException">It is no such answer.</exception>
+    /// <summary>Parses the tools in a <c>tools/list</c> response. Skips tools without a name, which cannot be called.</summary>
+    /// <exception cref="FormatException">The response does not contain a tool list.</exception>
     public static IEnumerable<McpTool> Read(JsonElement answer) =>
         answer.ValueKind == JsonValueKind.Object && answer.TryGetProperty("tools", out var tools) && tools.ValueKind == JsonValueKind.Array
             ? tools.EnumerateArray().Where(t => t.TextOf("name") is { Length: > 0 }).Select(Of)
-            : throw new FormatException("The server does not answer tools/list with a list of tools.");
+            : throw new FormatException("The server's tools/list response does not contain a tool list.");
 
     private static McpTool Of(JsonElement tool)
     {
@@ -57,7 +57,7 @@ internal sealed record McpTool(string Name, string Description, string InputSche
         {
             Unusable =
                 tool.TryGetProperty("execution", out var execution) && execution.TextOf("taskSupport") == "required"
-                    ? "it runs only as a task that is asked for later (execution.taskSupport is \"required\"), which the bridge doesn't do"
+                    ? "it requires task-based execution (execution.taskSupport is \"required\"), which the bridge does not support"
                     : null,
         };
     }

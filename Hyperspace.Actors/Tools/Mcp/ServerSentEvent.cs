@@ -2,10 +2,10 @@ using System.Buffers;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>The text of one server-sent event (HTML Living Standard, 9.2).</summary>
+/// <summary>Parses one server-sent event (HTML Living Standard, 9.2).</summary>
 internal static class ServerSentEvent
 {
-    /// <summary>What its <c>data</c> lines say together; empty when it has none.</summary>
+    /// <summary>Returns the event's <c>data</c> lines joined by newlines, or an empty buffer if there are none.</summary>
     public static ReadOnlyMemory<byte> DataOf(ReadOnlyMemory<byte> text)
     {
         ReadOnlyMemory<byte> only = default;

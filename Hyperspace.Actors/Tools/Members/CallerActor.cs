@@ -5,7 +5,7 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>An entity for each peer that calls without a voucher: its calls are served by the process that has it.</summary>
+/// <summary>A sharded entity for each peer that calls without a voucher. The process that hosts the entity serves that peer's calls.</summary>
 internal sealed class CallerActor : HandlerActor
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);

@@ -12,18 +12,20 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>At a member: has the gateway run tools that need its files, its agents or its MCP servers.</summary>
-/// <param name="cluster">Leads to the gateway.</param>
+/// <summary>A runner on a cluster member that delegates to the gateway when a tool needs the gateway's files, agents or MCP servers.</summary>
+/// <param name="cluster">The cluster that connects this member to the gateway.</param>
 /// <param name="type">The provider type.</param>
-/// <param name="here">The runner of that type; null: a member needs none.</param>
-/// <param name="runsHere">Whether <paramref name="here"/> runs a tool of that configuration as well as the gateway would; null: none.</param>
+/// <param name="here">The local runner for the provider type, or null if the member does not need one.</param>
+/// <param name="runsHere">
+/// Returns whether <paramref name="here"/> can run a tool configuration as well as the gateway can. If null, all tools run on the gateway.
+/// </param>
 internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunner? here = null, Func<string, bool>? runsHere = null) : IToolRunner
 {
     public string Type => type;
 
     public TimeSpan LongestRun => here?.LongestRun ?? ToolLimits.RunTime;
 
-    /// <summary>At the gateway: runs them.</summary>
+    /// <summary>Registers the gateway's handlers that prepare and run tools for members.</summary>
     public static void Serve(PeerCluster cluster, ToolCatalog catalog)
     {
         cluster.Inbound.HandleOnce<Prepare>(
@@ -43,7 +45,7 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
             }
         );
 
-        // What was paid for runs, also when it has been changed or removed since.
+        // A paid call must run even if the tool has since been changed or removed.
         ToolDefinition DefinitionOf(Tool tool) =>
             catalog.State.Tools.GetValueOrDefault(tool.Name) is { } known && known.Provider == tool.Provider
                 ? known.Definition with
@@ -53,7 +55,7 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
                 : new ToolDefinition(tool.Name, "", [], "{}", tool.Price);
     }
 
-    public Refusal? Accept(string configuration) => throw new InvalidOperationException("Only the gateway registers tools.");
+    public Refusal? Accept(string configuration) => throw new InvalidOperationException("Only the gateway can register tools.");
 
     public string WithCaller(string parameters, PeerId? caller) => here?.WithCaller(parameters, caller) ?? parameters;
 
@@ -64,7 +66,7 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
                 await cluster.Outbound.AskAsync(cluster.Gateway, new Prepare(ToolOf(definition, configuration)), cancellationToken).ConfigureAwait(false);
 
     public Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        throw new InvalidOperationException("A member runs tools for callers only.");
+        throw new InvalidOperationException("A cluster member can run a tool only on behalf of a caller.");
 
     public async Task<ToolRun> RunAsync(
         ToolDefinition definition,
@@ -92,13 +94,13 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
 
     private Tool ToolOf(ToolDefinition definition, string configuration) => new(definition.Name, definition.Price, new ToolProvider(type, configuration));
 
-    /// <summary>A tool without its description and schema, which the gateway has.</summary>
+    /// <summary>A reference to a tool. Omits the description and schema, which the gateway already has.</summary>
     internal sealed record Tool(string Name, Contracts.Money.Amount Price, ToolProvider Provider) : IInternalMessage;
 
-    /// <summary>Answered with a <see cref="Refusal"/> when the tool can't run now.</summary>
+    /// <summary>Requests a readiness check for a tool. The reply is a <see cref="Refusal"/> if the tool cannot run now.</summary>
     internal sealed record Prepare(Tool Tool) : IInternalMessage;
 
-    /// <summary>Answered with <see cref="Ran"/>.</summary>
+    /// <summary>Requests a tool run on the gateway. The reply is <see cref="Ran"/>.</summary>
     internal sealed record Run(Tool Tool, string Parameters, string Caller, string RequestId) : IInternalMessage;
 
     internal sealed record Ran(ToolOutcome Outcome) : IInternalMessage;

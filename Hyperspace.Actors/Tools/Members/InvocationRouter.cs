@@ -15,36 +15,40 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>A <c>tool.invoke</c> of another peer, for the process that serves it; answered with an <see cref="InvocationFrame"/> for each frame.</summary>
-/// <param name="Caller">The peer's id, proven by its connection to the gateway.</param>
-/// <param name="Payload">Its request.</param>
-/// <param name="Deadline">When it stops waiting, by the gateway's clock.</param>
-/// <param name="RegistryVersion">The <see cref="ToolCatalog.Version"/> of the gateway.</param>
+/// <summary>
+/// A remote peer's <c>tool.invoke</c> request, forwarded to the process that serves it. Each response frame is returned as an <see cref="InvocationFrame"/>.
+/// </summary>
+/// <param name="Caller">The calling peer's id, authenticated by its connection to the gateway.</param>
+/// <param name="Payload">The serialized request.</param>
+/// <param name="Deadline">The caller's deadline, according to the gateway's clock.</param>
+/// <param name="RegistryVersion">The gateway's <see cref="ToolCatalog.Version"/>.</param>
 internal sealed record ServeInvocation(string Caller, byte[] Payload, DateTimeOffset Deadline, long RegistryVersion) : IInternalMessage;
 
-/// <summary>A frame of <c>tool.invoke</c>.</summary>
+/// <summary>A response frame of <c>tool.invoke</c>.</summary>
 internal sealed record InvocationFrame(byte[] Payload) : ILargePart
 {
     public bool IsLarge => Payload.Length >= ResponseBudget.Large;
 
-    /// <summary>Whether another one follows: only the first field is read, since an outcome may be large.</summary>
+    /// <summary>
+    /// Returns whether this frame accepts a payment, in which case another frame follows. Reads only the first field, because an outcome can be large.
+    /// </summary>
     public bool IsPaymentAccepted() => WireFormat.GetTagFieldNumber(new CodedInputStream(Payload).ReadTag()) == ToolInvocationFrame.PaymentAcceptedFieldNumber;
 }
 
 /// <summary>
-/// At the gateway: hands each <c>tool.invoke</c> to the process that has the channel of its voucher, and one without a voucher to the process that has its
-/// caller. So a repeated call lands where its run is, and a channel shares its fate with the runs that it has paid for.
+/// Routes each <c>tool.invoke</c> from the gateway to the process that hosts the voucher's channel, or the caller's entity if there is no voucher. A retry
+/// therefore reaches the process that has the original run, and a channel fails together with the runs that it paid for.
 /// </summary>
 internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, ToolCatalog catalog, IReadOnlyActorRegistry registry)
 {
     private readonly ResponseBudget _underway = new();
 
-    /// <summary>Has this process serve the calls that are handed to it.</summary>
-    /// <param name="cluster">Its cluster.</param>
-    /// <param name="handler">Serves them.</param>
-    /// <param name="copy">What it knows of the tools; null at the gateway.</param>
-    /// <param name="status">Counts them.</param>
-    /// <param name="time">The clock.</param>
+    /// <summary>Registers this process's handler for routed calls.</summary>
+    /// <param name="cluster">The cluster that this process belongs to.</param>
+    /// <param name="handler">The handler that serves the calls.</param>
+    /// <param name="copy">This member's read copy of the tool registry, or null on the gateway.</param>
+    /// <param name="status">The process status that counts served calls.</param>
+    /// <param name="time">The time provider.</param>
     public static void Serve(PeerCluster cluster, ToolInvokeHandler handler, RegistryCopy? copy, ProcessStatus? status, TimeProvider time)
     {
         cluster.Inbound.Handle<ServeInvocation>(ServeAsync);
@@ -53,7 +57,7 @@ internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, Too
         {
             if (copy is not null && !await copy.ReachesAsync(call.RegistryVersion, time, stop).ConfigureAwait(false))
             {
-                throw new RpcException(RpcStatus.Unavailable, "The process that is to serve the call does not know the peer's tools yet; ask again.");
+                throw new RpcException(RpcStatus.Unavailable, "The process serving this call has not received the current tool registry yet. Try again.");
             }
 
             status?.CountServed();
@@ -83,7 +87,7 @@ internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, Too
         var use = await shards.BeginAsync(entityId, cancellationToken).ConfigureAwait(false);
         var (last, goesOn) = ((byte[]?)null, request is { Voucher: null, ToEnd: true });
 
-        // The limits of calls count no call that was cancelled, though it has not ended at its process yet.
+        // Call limits do not count a canceled call, even if it is still running in its process, so charge it to the response budget.
         IDisposable? abandoned = null;
         var cancelling = cancellationToken.Register(() => abandoned = _underway.Count(caller, Math.Max(call.Payload.Length, ResponseBudget.Large)));
         try
@@ -103,7 +107,7 @@ internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, Too
         }
         finally
         {
-            // Its run goes on, and its caller may come back for it.
+            // The run continues, and the caller may retry to get its result.
             if (last is null && goesOn && cancellationToken.IsCancellationRequested)
             {
                 shards.Keep(entityId, catalog.State.Tools.TryGetValue(request.Tool, out var tool) ? calls.LongestRunOf(tool) : TimeSpan.Zero);

@@ -20,10 +20,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>How the processes of a cluster share the calls of other peers.</summary>
+/// <summary>Extension methods that distribute incoming tool calls across the processes of a cluster.</summary>
 internal static class MemberToolsExtensions
 {
-    /// <summary>The region of those who call without a voucher.</summary>
+    /// <summary>Adds the shard region for peers that call without a voucher.</summary>
     public static AkkaConfigurationBuilder WithCallers(this AkkaConfigurationBuilder builder) =>
         builder.WithShardedEntities<CallerActor>(
             "callers",
@@ -32,8 +32,8 @@ internal static class MemberToolsExtensions
         );
 
     /// <summary>
-    /// At a member: serves the calls that the gateway hands to it. Needs <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/> and
-    /// <see cref="TimeProvider"/> among the services.
+    /// Configures a cluster member to serve the calls that the gateway routes to it. Requires the services <see cref="PeerIdentity"/>,
+    /// <see cref="PeerOptions"/>, <see cref="HybridClock"/> and <see cref="TimeProvider"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemberTools(this AkkaConfigurationBuilder builder) =>
         builder
@@ -50,7 +50,7 @@ internal static class MemberToolsExtensions
                     var http = new HttpRunner(new SignedRequests(peer.Identity, peer.Time));
                     system.CloseAtEnd(http.Dispose);
 
-                    // An address of this machine means the gateway's, where the tool was registered.
+                    // A loopback URL refers to the gateway's machine, where the tool was registered.
                     var isBesideGateway = cluster.GatewayAddress!.Host == Akka.Cluster.Cluster.Get(system).SelfAddress.Host;
                     var runners = new ToolRunners([
                         new GatewayRunner(cluster, http.Type, http, configuration => isBesideGateway || !HttpRunner.IsOnThisMachine(configuration)),

@@ -6,8 +6,8 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// A member's copy of the tools that the gateway's registry offers. Each call names the version that the gateway had when it came, so none is served by
-/// a price or a tool that was changed before.
+/// A cluster member's read copy of the gateway's tool registry. Each call carries the gateway's registry version at its arrival, so a member never serves a
+/// call with an outdated tool or price.
 /// </summary>
 internal sealed class RegistryCopy
 {
@@ -15,7 +15,7 @@ internal sealed class RegistryCopy
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
     private volatile Known _known = new(0);
 
-    /// <summary>At a member: keeps <paramref name="catalog"/> up.</summary>
+    /// <summary>Creates the read copy on a member and keeps <paramref name="catalog"/> up to date.</summary>
     public RegistryCopy(ActorSystem system, ToolCatalog catalog) => ReadCopies.Follow<Content>(system, Name, copy =>
         {
             catalog.State = (ToolRegistryState)ToolsJournal.Format.FromBytes(copy.Manifest, copy.Snapshot);
@@ -24,7 +24,7 @@ internal sealed class RegistryCopy
             former.Replaced.SetResult();
         });
 
-    /// <summary>At the gateway: what copies the catalog as it is when it is called.</summary>
+    /// <summary>Creates the action that the gateway invokes to publish the current catalog to the members.</summary>
     public static Action Writer(ActorSystem system, ToolCatalog catalog)
     {
         var write = ReadCopies.Writer(system, Name, Pause);
@@ -33,7 +33,7 @@ internal sealed class RegistryCopy
             var (version, tools) = (catalog.Version, catalog.State.Tools);
             write(() =>
             {
-                // Members need neither the cards, which are long, nor the servers, which they do not start.
+                // Omit agent cards, which are large, and MCP servers, which members do not start.
                 var offered = tools.Select(t => KeyValuePair.Create(t.Key, t.Value with { Definition = t.Value.Definition with { Card = null } }));
                 var state = ToolRegistryState.Empty with { Tools = ToolRegistryState.Empty.Tools.AddRange(offered) };
                 return new Content(version, ToolsJournal.Format.ManifestOf(state), ToolsJournal.Format.ToBytes(state));
@@ -41,7 +41,7 @@ internal sealed class RegistryCopy
         };
     }
 
-    /// <summary>Waits until the copy has that version or a later one; false when it has not after <see cref="ClusterLimits.CopyWait"/>.</summary>
+    /// <summary>Waits until the copy has at least the given version. Returns false if <see cref="ClusterLimits.CopyWait"/> elapses first.</summary>
     public async ValueTask<bool> ReachesAsync(long version, TimeProvider time, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
@@ -60,7 +60,7 @@ internal sealed class RegistryCopy
         return true;
     }
 
-    /// <summary>The tools, as a snapshot of the registry's journal has them.</summary>
+    /// <summary>The registered tools, serialized in the registry's snapshot format.</summary>
     internal sealed record Content(long Version, string Manifest, byte[] Snapshot) : IInternalMessage;
 
     private sealed record Known(long Version)

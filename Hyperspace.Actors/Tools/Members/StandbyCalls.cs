@@ -12,11 +12,11 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>The calls that a process that stands by runs over one connection, with the MCP servers that it has started for them.</summary>
-/// <param name="link">The connection.</param>
-/// <param name="status">Told how many calls run here.</param>
-/// <param name="time">The clock.</param>
-/// <param name="warn">Told what does not work, in a sentence without secrets.</param>
+/// <summary>Runs the calls that a follower receives over one connection, and owns the MCP servers started for them.</summary>
+/// <param name="link">The connection to the leader.</param>
+/// <param name="status">Tracks the number of calls running in this process.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="warn">Receives warnings, with secrets redacted.</param>
 internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeProvider time, Action<string> warn)
 {
     private readonly StandbyServers _servers = new(time, warn);
@@ -24,7 +24,7 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
 
     private sealed record Running(CancellationTokenSource Stop, Task Task);
 
-    /// <summary>Runs what comes until the connection is over; then the calls are broken off, and the servers end.</summary>
+    /// <summary>Runs incoming calls until the connection closes, then cancels the remaining calls and stops the servers.</summary>
     public async Task ServeAsync()
     {
         var runner = new McpRunner(_servers.All, new StandbyProcesses(status));
@@ -62,7 +62,7 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
         }
     }
 
-    /// <summary>Runs a call, or refuses it when its server does not run yet, has failed, or lists another tool than was approved.</summary>
+    /// <summary>Runs a call. Refuses the call if its server is not running yet, has failed, or lists a tool that differs from the approved tool.</summary>
     private async Task<StandbyFrame> RunAsync(StandbyCall call, McpRunner runner, CancellationToken cancellationToken)
     {
         var refused = new StandbyFrame { Refusal = new StandbyRefusal() };
@@ -75,7 +75,7 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
         using var use = _servers.Take(spec);
         try
         {
-            // What was approved is the pin's; a definition would only say what differs.
+            // The pin identifies the approved tool. The real definition is needed only to describe differences.
             var definition = new ToolDefinition(call.Tool, call.Pin, [], "{}", Amount.MicroUsdc(0));
             var configuration = new McpToolConfiguration(spec.Key, call.Tool, call.Pin).ToString();
             if (!use.IsReadyOrStarts() || await runner.PrepareAsync(definition, configuration, cancellationToken).ConfigureAwait(false) is not null)
@@ -90,15 +90,15 @@ internal sealed class StandbyCalls(StandbyLink link, ProcessStatus status, TimeP
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // Nobody reads it.
+            // The call was canceled, so the leader ignores this reply.
             return refused;
         }
         catch (Exception e)
         {
-            warn($"A call of the MCP server {spec.Label} failed in a way that is a defect: {spec.Redact(e.ToString())}");
+            warn($"Unhandled exception in a call to MCP server {spec.Label}: {spec.Redact(e.ToString())}");
             return new StandbyFrame
             {
-                Outcome = new() { Error = $"{ErrorCodes.Internal}: The call failed in a way that is a defect; the log of the process that ran it says how." },
+                Outcome = new() { Error = $"{ErrorCodes.Internal}: The call failed because of an internal error. See the log of the process that ran the call." },
             };
         }
     }

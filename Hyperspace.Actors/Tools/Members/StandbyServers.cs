@@ -4,7 +4,7 @@ using Hyperspace.Actors.Tools.Mcp;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// The MCP servers of a process that stands by: started when their first call comes, ended when none has come for <see cref="ToolLimits.StandbyServerIdle"/>.
+/// The MCP servers of a follower. Each server starts on its first call and stops after being idle for <see cref="ToolLimits.StandbyServerIdle"/>.
 /// </summary>
 internal sealed class StandbyServers : IAsyncDisposable
 {
@@ -14,18 +14,18 @@ internal sealed class StandbyServers : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
 
-    /// <param name="time">The clock.</param>
-    /// <param name="warn">Told why one can't be used, in a sentence without secrets.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="warn">Receives a warning, with secrets redacted, when a server fails to start.</param>
     public StandbyServers(TimeProvider time, Action<string> warn)
     {
         (_time, All) = (time, new McpServers(time, warn));
         _timer = time.CreateTimer(_ => EndUnused(), null, Look, Look);
     }
 
-    /// <summary>The servers.</summary>
+    /// <summary>The pool of servers.</summary>
     public McpServers All { get; }
 
-    /// <summary>Keeps a server until what this returns is disposed.</summary>
+    /// <summary>Marks a server as in use until the returned object is disposed.</summary>
     public Use Take(McpServerSpec spec)
     {
         lock (_gate)
@@ -59,10 +59,10 @@ internal sealed class StandbyServers : IAsyncDisposable
         }
     }
 
-    /// <summary>A call that uses a server.</summary>
+    /// <summary>One call's use of a server.</summary>
     internal sealed class Use(StandbyServers servers, string key) : IDisposable
     {
-        /// <summary>Whether the server runs; if not, it starts now, and nobody waits for it.</summary>
+        /// <summary>Returns whether the server is running. If it is not, starts it in the background.</summary>
         public bool IsReadyOrStarts()
         {
             var isReady = servers.All.IsConnected(key);

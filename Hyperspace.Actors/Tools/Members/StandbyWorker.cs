@@ -6,11 +6,11 @@ using Hyperspace.Actors.Tools.Mcp.Standby;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>Runs calls of MCP servers for the process that runs the peer, while this one stands by: connects wherever that one says it listens.</summary>
-/// <param name="status">Where it listens, and how many calls run here.</param>
-/// <param name="dataDirectory">Has the certificate by which the processes of a peer know each other.</param>
-/// <param name="time">The clock.</param>
-/// <param name="warn">Told what does not work, in a sentence without secrets.</param>
+/// <summary>Runs MCP tool calls for the leader while this process is a follower. Connects to the address that the leader advertises.</summary>
+/// <param name="status">Provides the leader's address and tracks the number of calls running in this process.</param>
+/// <param name="dataDirectory">The data directory, which holds the certificate that a peer's processes use to authenticate each other.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="warn">Receives warnings, with secrets redacted.</param>
 public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, TimeProvider time, Action<string> warn) : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -20,26 +20,28 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
     private Task _running = Task.CompletedTask;
     private int _failures;
 
-    /// <summary>Begins, once.</summary>
+    /// <summary>Starts the worker. Call this method only once.</summary>
     public void Begin() => _running = Task.Run(RunAsync);
 
-    /// <summary>Has it end: calls that run here are broken off, and their servers end.</summary>
+    /// <summary>Signals the worker to cancel its running calls and stop its servers.</summary>
     public Task CancelAsync() => _stop.CancelAsync();
 
-    /// <summary>Waits until it has ended, for a while: a server that leaves a process behind must not hold up the peer that starts here.</summary>
+    /// <summary>
+    /// Stops the worker and waits for a limited time. A server that leaves an orphaned process must not delay the peer's startup in this process.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await CancelAsync().ConfigureAwait(false);
         await Task.WhenAny(_running, Task.Delay(StopTimeout, time)).ConfigureAwait(false);
         if (!_running.IsCompleted)
         {
-            warn($"Tools that ran here have not ended within {StopTimeout.TotalSeconds:0} s.");
+            warn($"The standby worker's tools did not stop within {StopTimeout.TotalSeconds:0} s.");
             return;
         }
 
         if (_running.Exception is { InnerException: { } failure })
         {
-            warn($"Tools that ran here did not end in order: {failure.Message}");
+            warn($"The standby worker's tools did not shut down cleanly: {failure.Message}");
         }
 
         _stop.Dispose();
@@ -57,12 +59,12 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
                 }
                 catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)
                 {
-                    var reason = e is OperationCanceledException ? $"it does not answer within {ConnectTimeout.TotalSeconds:0} s" : e.Message;
+                    var reason = e is OperationCanceledException ? $"the connection timed out after {ConnectTimeout.TotalSeconds:0} s" : e.Message;
 
-                    // The first time, another process may just be taking over.
+                    // Warn only on the third failure, because a failover may be in progress.
                     if (!_stop.IsCancellationRequested && ++_failures == 3)
                     {
-                        warn($"This process runs no tools for the one at {address}: {reason}");
+                        warn($"Could not connect to the leader at {address}, so this process runs no tools: {reason}");
                     }
                 }
             }
@@ -80,7 +82,7 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
         await using var link = new StandbyLink(tls, time);
         using var close = _stop.Token.Register(link.Close);
 
-        // Another process may run the peer now, while the link to the former one lasts.
+        // The leader can change while the link to the previous leader is still open.
         await using var moved = time.CreateTimer(_ => CloseIfMoved(), null, Pause, Pause);
         _failures = 0;
         await new StandbyCalls(link, status, time, warn).ServeAsync().ConfigureAwait(false);

@@ -4,13 +4,13 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Prices;
 
-/// <summary>Whether a tool's price may be paid without asking anybody; pure.</summary>
+/// <summary>Decides whether a tool's price can be paid without further approval.</summary>
 internal static class PriceLimits
 {
-    /// <summary>Why a price may not be paid; null when it may.</summary>
-    /// <param name="price">What the tool costs now.</param>
-    /// <param name="allowed">The most that the call allows; null: it doesn't say.</param>
-    /// <param name="known">What this peer last showed or paid; null: neither.</param>
+    /// <summary>Validates a price against the call's maximum price or the last quote. Returns a refusal, or null if the price may be paid.</summary>
+    /// <param name="price">The tool's current price.</param>
+    /// <param name="allowed">The maximum price that the call allows, or null if the call specifies none.</param>
+    /// <param name="known">The price that this peer last quoted or paid, or null if there is none.</param>
     public static Refusal? Check(ToolPrice price, ToolPrice? allowed, ToolPrice? known)
     {
         var limit = allowed ?? known;
@@ -21,11 +21,11 @@ internal static class PriceLimits
 
         var (code, message) = (allowed, known) switch
         {
-            ({ } agreed, _) => (ErrorCodes.PriceChanged, $"The tool costs {price}, and the call allows {agreed}."),
-            (_, { } last) => (ErrorCodes.PriceChanged, $"The tool costs {price} now; it was {last} when it was last shown or paid."),
-            _ => (ErrorCodes.PaymentRequired, $"The tool costs {price}, which nobody was shown."),
+            ({ } agreed, _) => (ErrorCodes.PriceChanged, $"The tool costs {price}, which exceeds the call's maximum price of {agreed}."),
+            (_, { } last) => (ErrorCodes.PriceChanged, $"The tool now costs {price}, but its last quoted or paid price was {last}."),
+            _ => (ErrorCodes.PaymentRequired, $"The tool costs {price} and no price was approved."),
         };
-        return new Refusal(code, $"{message} Nothing was paid. Give the call a maxPrice that covers it, or discover the tool first and then call it.")
+        return new Refusal(code, $"{message} Nothing was paid. Pass a maxPrice that covers the price, or discover the tool before you call it.")
         {
             Data = new JsonObject { ["price"] = ToJson(price), ["limit"] = limit is null ? null : ToJson(limit.Value) }.ToJsonString(),
         };

@@ -7,26 +7,29 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Prices;
 
-/// <summary>What this peer last showed or paid for each tool: the most that it pays without being told. Safe for concurrent use.</summary>
+/// <summary>
+/// Stores the price that this peer last quoted or paid for each tool. The quote is the maximum that the peer pays when a call has no maximum price.
+/// Implementations are thread-safe.
+/// </summary>
 internal interface IShownPrices
 {
-    /// <summary>The price of a tool; null when it was never shown or paid, or too many others were since.</summary>
+    /// <summary>Returns a tool's quote, or null if the tool was never quoted or paid, or its quote was evicted.</summary>
     ToolPrice? Find(ToolId toolId);
 
-    /// <summary>These were shown or paid just now.</summary>
+    /// <summary>Records prices that were just quoted or paid.</summary>
     void Put(params IEnumerable<(ToolId ToolId, ToolPrice Price)> prices);
 }
 
 /// <summary>
-/// The prices in a file of the data directory: after a restart, too, an agent pays what it was shown and no more. A damaged file is made
-/// anew, and its tools are as never shown.
+/// Persists price quotes in the data directory, so that an agent never pays more than its quote, even after a restart. A corrupt file is recreated, and its
+/// quotes are lost.
 /// </summary>
 internal sealed class ShownPrices : IShownPrices, IDisposable
 {
-    /// <summary>Its name in the data directory.</summary>
+    /// <summary>The name of the quote file in the data directory.</summary>
     public const string FileName = "prices.db";
 
-    /// <summary>How many tools are remembered; those that were shown longest ago go.</summary>
+    /// <summary>The maximum number of stored quotes. The oldest quotes are evicted first.</summary>
     public const int Capacity = 10_000;
 
     private const string Schema = """
@@ -47,10 +50,10 @@ internal sealed class ShownPrices : IShownPrices, IDisposable
         _shared?.Capture(connection);
     }
 
-    /// <summary>What of it is in the database, where a peer has one: all.</summary>
+    /// <summary>The tables that are mirrored to the peer's database, if it has one. All quotes are mirrored.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["shown"]);
 
-    /// <summary>Opens the file of a data directory, or makes it.</summary>
+    /// <summary>Opens or creates the quote file in a data directory.</summary>
     public static ShownPrices Open(string directory, ILoggingAdapter log, int capacity = Capacity, Func<RowWriter>? share = null)
     {
         var path = Path.Combine(directory, FileName);
@@ -60,7 +63,7 @@ internal sealed class ShownPrices : IShownPrices, IDisposable
         }
         catch (SqliteException e) when (SqliteFile.IsDamage(e))
         {
-            log.Warning("{0} is damaged and made anew; tools with a price must be discovered again before they are paid. {1}", path, e.Message);
+            log.Warning("Price quote file {0} is corrupt and will be recreated. Discover priced tools again before calling them. {1}", path, e.Message);
             SqliteFile.Delete(path);
             return new ShownPrices(Shared.Open(path), log, capacity, share);
         }
@@ -77,7 +80,7 @@ internal sealed class ShownPrices : IShownPrices, IDisposable
             }
             catch (SqliteException e)
             {
-                _log.Warning("The price that was shown for {0} can't be read, so it counts as never shown. {1}", toolId, e.Message);
+                _log.Warning("Could not read the price quote for {0}; treating the tool as unquoted. {1}", toolId, e.Message);
                 return null;
             }
         }
@@ -111,8 +114,8 @@ internal sealed class ShownPrices : IShownPrices, IDisposable
             }
             catch (SqliteException e)
             {
-                // Where this file can't be written, no session can either, so nothing is paid.
-                _log.Warning("The prices that were shown can't be written. {0}", e.Message);
+                // If this file cannot be written, sessions cannot be persisted either, so nothing is paid.
+                _log.Warning("Could not write price quotes. {0}", e.Message);
             }
         }
     }

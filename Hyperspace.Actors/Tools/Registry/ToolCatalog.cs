@@ -7,8 +7,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Registry;
 
 /// <summary>
-/// The registry as of its last journalled event, for readers on other threads: the rpc handlers and running invocations.
-/// Only the registry actor writes it, and at a member of a cluster who follows that.
+/// A thread-safe view of the tool registry as of its last persisted event, used by RPC handlers and running calls. Only the registry actor writes the catalog,
+/// or on a cluster member, the registry's read copy.
 /// </summary>
 internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache schemas)
 {
@@ -16,30 +16,32 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     private long _version;
     private volatile ToolRegistryState _state = ToolRegistryState.Empty;
 
-    /// <summary>Whose tools these are.</summary>
+    /// <summary>The id of the peer that provides the tools.</summary>
     public PeerId Self { get; } = self;
 
-    /// <summary>Who carries them out.</summary>
+    /// <summary>The runners that execute the tools.</summary>
     public ToolRunners Runners { get; } = runners;
 
-    /// <summary>Who checks parameters, of own tools and of others'.</summary>
+    /// <summary>The schema cache that validates the parameters of local and remote tools.</summary>
     public SchemaCache Schemas { get; } = schemas;
 
-    /// <summary>Ends when the registry has been read from its journal.</summary>
+    /// <summary>A task that completes when the registry has been loaded from its journal.</summary>
     public Task Read => _read.Task;
 
     /// <summary>
-    /// Tools for this peer's own agents. They are never part of <see cref="State"/>, which is all that others can find, call and buy from.
+    /// The tools available only to this peer's agents. Other peers cannot discover, call or buy them, because they are never part of <see cref="State"/>.
     /// </summary>
     public IReadOnlyList<RegisteredTool> Local { get; init; } = [];
 
-    /// <summary>What this peer's own agents call by a name: the registered tool, else the local one, else null.</summary>
+    /// <summary>
+    /// Finds a tool by name for one of this peer's agents. Registered tools take precedence over local-only tools. Returns null if there is no such tool.
+    /// </summary>
     public RegisteredTool? FindOwn(string name) => State.Tools.GetValueOrDefault(name) ?? Local.FirstOrDefault(tool => tool.Definition.Name == name);
 
-    /// <summary>How often <see cref="State"/> was set.</summary>
+    /// <summary>The number of times that <see cref="State"/> has been set.</summary>
     public long Version => Interlocked.Read(ref _version);
 
-    /// <summary>The registered tools: what others may find and call.</summary>
+    /// <summary>The registered tools, which other peers can discover and call.</summary>
     public ToolRegistryState State
     {
         get => _state;

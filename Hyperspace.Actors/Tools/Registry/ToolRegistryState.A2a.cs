@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Registry;
 
-/// <summary>The tools that are A2A agents.</summary>
+/// <summary>The registry logic for tools that are A2A agents.</summary>
 internal sealed partial record ToolRegistryState
 {
     /// <summary>
-    /// Registers an agent as a tool with its card's name. An agent that was announced before is replaced; another tool of that name is not: the
-    /// agent's name gets a number then.
+    /// Registers an A2A agent as a tool, using the name in its card. Replaces an earlier announcement of the same agent. If a different tool has that name, a
+    /// numeric suffix is added to the agent's name.
     /// </summary>
     public ToolDecision Decide(ReadCard read)
     {
@@ -28,7 +28,7 @@ internal sealed partial record ToolRegistryState
         var capabilities = read.Command.Capabilities.Concat(profile.Tags).Distinct(StringComparer.Ordinal);
         var definition = new ToolDefinition(
             Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? profile.Name : $"{profile.Name}-{i}").First(name => IsFreeFor(name, profile.Interface)),
-            profile.Unusable is null ? profile.Description : $"(Can only be found, not called: {profile.Unusable}) {profile.Description}",
+            profile.Unusable is null ? profile.Description : $"(Discoverable but not callable: {profile.Unusable}) {profile.Description}",
             [.. capabilities.Take(Math.Max(ToolRules.MaxCapabilities, read.Command.Capabilities.Count))],
             A2aRunner.InputSchema,
             read.Command.Price
@@ -44,7 +44,7 @@ internal sealed partial record ToolRegistryState
         );
     }
 
-    // A card that named no address yet is the same agent's when it does.
+    // A card without an address counts as the same agent as a later card that adds the address.
     private bool IsFreeFor(string name, AgentInterface? agent)
     {
         if (!Tools.TryGetValue(name, out var tool))

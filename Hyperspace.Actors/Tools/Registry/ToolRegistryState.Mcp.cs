@@ -9,13 +9,13 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Registry;
 
-/// <summary>What a connected MCP server offered, as the registry decides on it.</summary>
-/// <param name="Spec">How it is reached.</param>
-/// <param name="ServerName">What it calls itself.</param>
-/// <param name="Listed">Its tools.</param>
-/// <param name="Wanted">Which of them; null for all.</param>
-/// <param name="Price">Price of each.</param>
-/// <param name="Capabilities">Tags of each.</param>
+/// <summary>A command that registers the tools of a connected MCP server.</summary>
+/// <param name="Spec">The server's connection settings.</param>
+/// <param name="ServerName">The name that the server reports.</param>
+/// <param name="Listed">The tools that the server lists.</param>
+/// <param name="Wanted">The names of the tools to register, or null for all tools.</param>
+/// <param name="Price">The price of each tool.</param>
+/// <param name="Capabilities">The capability tags of each tool.</param>
 internal sealed record AttachMcpServer(
     McpServerSpec Spec,
     string ServerName,
@@ -25,25 +25,25 @@ internal sealed record AttachMcpServer(
     IReadOnlyList<string> Capabilities
 )
 {
-    /// <summary>Whether the server keeps nothing between calls, so that processes that stand by may run it, too.</summary>
+    /// <summary>Whether the server keeps no state between calls, which allows followers to run it too.</summary>
     public bool IsStateless { get; init; }
 
     /// <inheritdoc cref="ToolCommands.Register.IsPriceOmitted"/>
     public bool IsPriceOmitted { get; init; }
 }
 
-/// <summary>What a registered MCP server lists now.</summary>
-/// <param name="Key">The server.</param>
-/// <param name="Listed">Its tools.</param>
+/// <summary>The current tool list of a registered MCP server.</summary>
+/// <param name="Key">The server's key.</param>
+/// <param name="Listed">The tools that the server lists.</param>
 internal sealed record FollowMcpServer(string Key, IReadOnlyCollection<McpTool> Listed);
 
-/// <summary>The tools of MCP servers: which of them are offered, and how that follows what the servers list.</summary>
+/// <summary>The registry logic for MCP tools: selects the tools to offer and keeps them in sync with each server's tool list.</summary>
 internal sealed partial record ToolRegistryState
 {
     /// <summary>
-    /// Registers a server's tools as <c>{serverName}.{tool}</c>, each with the pin of what it says about itself now. Tools
-    /// of the same server that are not wanted any more are removed. A tool that can't be offered (a schema that is none) is
-    /// left out with its reason; when nothing else is there, that is the refusal.
+    /// Registers a server's tools as <c>{serverName}.{tool}</c> and pins each tool's current description and schema. Removes the server's tools that are no
+    /// longer selected. A tool that cannot be offered, for example because its schema is invalid, is skipped with a reason. If every tool is skipped, the first
+    /// reason is returned as the refusal.
     /// </summary>
     public ToolDecision Decide(AttachMcpServer command)
     {
@@ -52,7 +52,7 @@ internal sealed partial record ToolRegistryState
         {
             return ToolDecision.Refused(
                 ErrorCodes.InvalidParams,
-                $"The MCP server has no tool '{absent}'; it has {string.Join(", ", command.Listed.Select(t => t.Name).Take(50))}."
+                $"The MCP server has no tool '{absent}'. Available tools: {string.Join(", ", command.Listed.Select(t => t.Name).Take(50))}."
             );
         }
 
@@ -78,14 +78,14 @@ internal sealed partial record ToolRegistryState
         return total > ToolLimits.Tools
             ? ToolDecision.Refused(
                 ErrorCodes.TooLarge,
-                $"This peer would have {total} tools; at most {ToolLimits.Tools} fit. Name those that you want in tools[]."
+                $"Registering this server would give the peer {total} tools; the maximum is {ToolLimits.Tools}. Select fewer tools in tools[]."
             )
             : new ToolDecision([.. removed, server, .. added], names, null) { Skipped = skipped };
     }
 
     /// <summary>
-    /// Follows what a registered server lists: tools that are gone are withdrawn, and offered again when they are back as they were
-    /// approved; new ones are offered where all were wanted.
+    /// Syncs the registry with a server's tool list. Tools that are no longer listed are withdrawn, and are restored if they return unchanged. New tools are
+    /// offered only if the server was registered with all its tools.
     /// </summary>
     public ToolDecision Decide(FollowMcpServer command)
     {
@@ -108,12 +108,12 @@ internal sealed partial record ToolRegistryState
             else if (now.ChangesSince(tool.Definition) is { } changes)
             {
                 blocked.Add(
-                    new Refusal(ErrorCodes.BridgeFailed, $"The MCP server changed '{name}' after it was registered, so it is blocked. Changed: {changes}.")
+                    new Refusal(ErrorCodes.BridgeFailed, $"Tool '{name}' is blocked because the MCP server changed it after registration. Changes: {changes}.")
                 );
             }
             else
             {
-                // It is back, or its pin is an earlier build's, which was made in another way.
+                // The tool is listed again, or its pin was computed by an earlier build with a different algorithm.
                 events.Add(new ToolAdded(tool with { Provider = tool.Provider with { Configuration = (approved with { Pin = now.Pin }).ToString() } }));
             }
         }
@@ -127,7 +127,7 @@ internal sealed partial record ToolRegistryState
 
     private bool IsNew(string name) => !Tools.ContainsKey(name) && !Withdrawn.ContainsKey(name) && !Unwanted.ContainsKey(name);
 
-    // What is remembered of a server's tools that are not offered ends with the next registration of it.
+    // Registering a server again clears its withdrawn and excluded tools.
     private ToolRegistryState WithoutTraces(string key) =>
         this with
         {
@@ -141,14 +141,14 @@ internal sealed partial record ToolRegistryState
         foreach (var tool in tools.OrderBy(t => t.Name, StringComparer.Ordinal))
         {
             var (definition, refusal) = tool.Unusable is { } reason
-                ? (null, new Refusal(ErrorCodes.InvalidParams, $"The bridge can't run it: {reason}."))
+                ? (null, new Refusal(ErrorCodes.InvalidParams, $"The bridge cannot run this tool: {reason}."))
                 : ToolRules.Normalise(
                     new ToolDefinition(NameOf(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price),
                     checksItself: true
                 );
             if (definition is null)
             {
-                skipped.Add(new Refusal(refusal!.Code, $"The MCP server's tool '{tool.Name}' is not offered. {refusal.Message}"));
+                skipped.Add(new Refusal(refusal!.Code, $"MCP tool '{tool.Name}' was not registered. {refusal.Message}"));
                 continue;
             }
 
@@ -159,7 +159,7 @@ internal sealed partial record ToolRegistryState
         return (added, skipped);
     }
 
-    // Names of models' tool lists end at 128 characters; a cut name keeps a hash so that two long ones stay apart.
+    // Models limit tool names to 128 characters. A truncated name gets a hash suffix so that long names stay distinct.
     private static string NameOf(string prefix, string tool)
     {
         var name = $"{prefix}.{ToolRules.Sanitise(tool)}";

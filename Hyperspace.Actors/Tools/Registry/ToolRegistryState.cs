@@ -8,45 +8,45 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Registry;
 
-/// <summary>What the registry journals.</summary>
+/// <summary>An event in the tool registry's journal.</summary>
 internal interface IToolRegistryEvent;
 
-/// <summary>A tool was registered, or one of the same name replaced.</summary>
+/// <summary>A tool was registered, replacing any tool with the same name.</summary>
 internal sealed record ToolAdded(RegisteredTool Tool) : IToolRegistryEvent;
 
 /// <summary>A tool was removed.</summary>
 internal sealed record ToolRemoved(string Name) : IToolRegistryEvent;
 
-/// <summary>An MCP server lists a tool no more. It is offered again when it is back as it was.</summary>
+/// <summary>An MCP server stopped listing a tool. The tool is offered again if it returns unchanged.</summary>
 internal sealed record ToolWithdrawn(string Name) : IToolRegistryEvent;
 
-/// <summary>An MCP server was registered; its tools' names start with <paramref name="Prefix"/>.</summary>
+/// <summary>An MCP server was registered. The names of its tools start with <paramref name="Prefix"/>.</summary>
 internal sealed record McpServerAdded(McpServerSpec Spec, string Prefix) : IToolRegistryEvent
 {
-    /// <summary>What tools cost and are tagged with that it lists later, when all of them are wanted; else null.</summary>
+    /// <summary>The price and tags for tools that the server adds later, or null if only selected tools were registered.</summary>
     public McpOffer? All { get; init; }
 }
 
-/// <summary>On which terms tools are offered.</summary>
+/// <summary>The price and capability tags with which an MCP server's tools are offered.</summary>
 internal sealed record McpOffer(Amount Price, IReadOnlyList<string> Capabilities)
 {
-    /// <summary>Whether their server keeps nothing between calls.</summary>
+    /// <summary>Whether the MCP server keeps no state between calls.</summary>
     public bool IsStateless { get; init; }
 }
 
-/// <summary>An MCP server has no tools left here.</summary>
+/// <summary>An MCP server was removed because none of its tools remain registered.</summary>
 internal sealed record McpServerRemoved(string Key) : IToolRegistryEvent;
 
-/// <summary>A skill or an agent was described, or one of the same type and name replaced.</summary>
+/// <summary>A skill or agent was described, replacing any capability with the same type and name.</summary>
 internal sealed record CapabilityDescribed(DescribedCapability Capability) : IToolRegistryEvent;
 
-/// <summary>A skill or an agent was withdrawn.</summary>
+/// <summary>A skill or agent was withdrawn.</summary>
 internal sealed record CapabilityWithdrawn(string Path) : IToolRegistryEvent;
 
-/// <summary>Events, or why there are none.</summary>
+/// <summary>The result of a registry command: the events to persist, or a refusal.</summary>
 internal sealed record ToolDecision(IReadOnlyList<IToolRegistryEvent> Events, IReadOnlyList<string> Names, Refusal? Refusal)
 {
-    /// <summary>What was left out, and why.</summary>
+    /// <summary>One refusal for each tool that was skipped.</summary>
     public IReadOnlyList<Refusal> Skipped { get; init; } = [];
 
     public static ToolDecision Of(string name, params IToolRegistryEvent[] events) => new(events, [name], null);
@@ -56,7 +56,7 @@ internal sealed record ToolDecision(IReadOnlyList<IToolRegistryEvent> Events, IR
     public static ToolDecision Refused(string code, string message) => Refused(new Refusal(code, message));
 }
 
-/// <summary>The tools of this peer; pure. Invariant: names are valid and unique, and every MCP tool's server is known.</summary>
+/// <summary>The immutable state of the tool registry. Invariants: tool names are valid and unique, and the server of every MCP tool is registered.</summary>
 internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<string, RegisteredTool> Tools, ImmutableDictionary<string, McpServerAdded> Servers)
 {
     public static readonly ToolRegistryState Empty = new(
@@ -64,19 +64,21 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         ImmutableDictionary<string, McpServerAdded>.Empty
     );
 
-    /// <summary>Skills and agents by their <see cref="DescribedCapability.Path"/>.</summary>
+    /// <summary>The described skills and agents, keyed by <see cref="DescribedCapability.Path"/>.</summary>
     public ImmutableSortedDictionary<string, DescribedCapability> Described { get; init; } =
         ImmutableSortedDictionary<string, DescribedCapability>.Empty.WithComparers(StringComparer.Ordinal);
 
-    /// <summary>Tools that their MCP servers list no more, by their names here.</summary>
+    /// <summary>The tools that their MCP servers no longer list, keyed by registered name.</summary>
     public ImmutableSortedDictionary<string, RegisteredTool> Withdrawn { get; init; } =
         ImmutableSortedDictionary<string, RegisteredTool>.Empty.WithComparers(StringComparer.Ordinal);
 
-    /// <summary>Tools that were unregistered though all of their MCP server were wanted: name here → the server's key.</summary>
+    /// <summary>
+    /// The tools that were unregistered from an MCP server that was registered with all its tools. Maps each registered name to the server's key.
+    /// </summary>
     public ImmutableSortedDictionary<string, string> Unwanted { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal);
 
-    /// <summary>Describes or replaces one skill or agent; describing the same again changes nothing.</summary>
+    /// <summary>Adds or replaces the description of a skill or agent. Repeating an identical description has no effect.</summary>
     public ToolDecision Decide(ToolCommands.Describe command)
     {
         var (capability, refusal) = ToolRules.Normalise(new DescribedCapability(command.Type, command.Name, command.Description, command.Tags));
@@ -88,14 +90,14 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         var known = Described.GetValueOrDefault(capability.Path);
         if (known is null && Described.Count >= ToolLimits.Tools)
         {
-            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer describes {ToolLimits.Tools} skills and agents already; withdraw one first.");
+            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer already describes the maximum of {ToolLimits.Tools} skills and agents. Withdraw one first.");
         }
 
         var same = known is not null && known with { Tags = [] } == capability with { Tags = [] } && known.Tags.SequenceEqual(capability.Tags);
         return same ? ToolDecision.Of(capability.Path) : ToolDecision.Of(capability.Path, new CapabilityDescribed(capability));
     }
 
-    /// <summary>Withdraws one skill or agent, also an A2A agent.</summary>
+    /// <summary>Withdraws a skill, a described agent or an A2A agent.</summary>
     public ToolDecision Decide(ToolCommands.Withdraw command)
     {
         if (command.Type == "agent" && Tools.GetValueOrDefault(command.Name) is { Definition.Card: not null })
@@ -106,10 +108,10 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         var path = $"{command.Type}/{command.Name}";
         return Described.ContainsKey(path)
             ? ToolDecision.Of(path, new CapabilityWithdrawn(path))
-            : ToolDecision.Refused(ErrorCodes.NotFound, $"This peer describes no {path}; matrix.search lists what there is.");
+            : ToolDecision.Refused(ErrorCodes.NotFound, $"This peer does not describe {path}. Use matrix.search to list skills and agents.");
     }
 
-    /// <summary>Registers or replaces one tool; registering the same again changes nothing.</summary>
+    /// <summary>Registers or replaces a tool. Repeating an identical registration has no effect.</summary>
     public ToolDecision Decide(ToolCommands.Register command)
     {
         var (definition, refusal) = ToolRules.Normalise(command.Definition);
@@ -121,7 +123,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         var known = Tools.GetValueOrDefault(definition.Name);
         if (known is null && Tools.Count >= ToolLimits.Tools)
         {
-            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer has {ToolLimits.Tools} tools already; unregister one first.");
+            return ToolDecision.Refused(ErrorCodes.TooLarge, $"This peer already has the maximum of {ToolLimits.Tools} tools. Unregister a tool first.");
         }
 
         if (command.IsPriceOmitted && known is not null && GivenAway([known]) is { } priced)
@@ -133,16 +135,19 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         return known is not null && IsSame(known, tool) ? ToolDecision.Of(definition.Name) : ToolDecision.Of(definition.Name, new ToolAdded(tool));
     }
 
-    /// <summary>The refusal for who registers tools again, as with a better description, and forgets their price; null: they are free anyway.</summary>
+    /// <summary>
+    /// Refuses a registration that omits the price and would make a priced tool free by accident. Returns null if all replaced tools are already free.
+    /// </summary>
     private static ToolDecision? GivenAway(IEnumerable<RegisteredTool> replaced) =>
         replaced.FirstOrDefault(tool => !tool.Definition.Price.IsZero)?.Definition is { } priced
             ? ToolDecision.Refused(
                 ErrorCodes.InvalidParams,
-                $"'{priced.Name}' is offered for {priced.Price}, and nothing was changed. To replace it give a price; 0 makes it free."
+                $"'{priced.Name}' is already registered at {priced.Price}, and no price was given. Nothing was changed. "
+                    + $"Pass a price to replace the tool, or 0 to make it free."
             )
             : null;
 
-    /// <summary>Changes a tool's price and nothing else of it.</summary>
+    /// <summary>Changes only the price of a tool.</summary>
     public ToolDecision Decide(ToolCommands.SetPrice command)
     {
         if (!Tools.TryGetValue(command.Name, out var tool))
@@ -156,7 +161,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             : ToolDecision.Of(command.Name, new ToolAdded(tool with { Definition = tool.Definition with { Price = price } }));
     }
 
-    /// <summary>Removes one tool, and its MCP server with the last tool of it.</summary>
+    /// <summary>Removes a tool. Removing the last tool of an MCP server also removes the server.</summary>
     public ToolDecision Decide(ToolCommands.Unregister command)
     {
         if ((Tools.GetValueOrDefault(command.Name) ?? Withdrawn.GetValueOrDefault(command.Name)) is not { } tool)
@@ -189,11 +194,11 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             McpServerRemoved server => WithoutTraces(server.Key) with { Servers = Servers.Remove(server.Key) },
             CapabilityDescribed described => this with { Described = Described.SetItem(described.Capability.Path, described.Capability) },
             CapabilityWithdrawn withdrawn => this with { Described = Described.Remove(withdrawn.Path) },
-            _ => throw new ArgumentException($"{happened.GetType()} is no event of the tool registry.", nameof(happened)),
+            _ => throw new ArgumentException($"{happened.GetType()} is not a tool registry event.", nameof(happened)),
         };
 
     private static ToolDecision Unknown(string name) =>
-        ToolDecision.Refused(ErrorCodes.ToolNotFound, $"This peer has no tool '{name}'; tool.list lists what there is.");
+        ToolDecision.Refused(ErrorCodes.ToolNotFound, $"This peer has no tool '{name}'. Use tool.list to see the registered tools.");
 
     private ToolRegistryState Remove(string name)
     {

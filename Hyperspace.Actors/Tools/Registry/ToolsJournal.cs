@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Registry;
 
-/// <summary>How the registry's events and snapshots are written.</summary>
+/// <summary>The journal format of the tool registry's events and snapshots.</summary>
 internal static class ToolsJournal
 {
     public static JournalFormat Format { get; } =

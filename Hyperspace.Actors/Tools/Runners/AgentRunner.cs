@@ -13,8 +13,8 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>Tools that are done by an agent which is connected to this peer: <c>{"taskType": "…"}</c>.</summary>
-/// <param name="registry">Where the agents are found.</param>
+/// <summary>The runner for tools that are served by an agent connected to this peer. The configuration is <c>{"taskType": "…"}</c>.</summary>
+/// <param name="registry">The actor registry, used to find the connected agents.</param>
 internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 {
     public const string TypeName = "agent";
@@ -52,7 +52,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         var data = asked.TryGetProperty("data", out var given) ? OutsideJson.Clean(given.GetRawText()) : null;
         if (data is null && given.ValueKind != JsonValueKind.Undefined)
         {
-            return ToolRun.Failure(ErrorCodes.InvalidParams, $"The task's data is nested deeper than {OutsideJson.MaxDepth} levels, or has a name twice.");
+            return ToolRun.Failure(ErrorCodes.InvalidParams, $"The task's data is nested more than {OutsideJson.MaxDepth} levels deep or has a duplicate property name.");
         }
 
         var (peer, workId) = (task.TextOf("peer") ?? "", task.TextOf("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N"));

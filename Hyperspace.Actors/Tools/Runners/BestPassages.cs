@@ -1,21 +1,21 @@
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>Finds the paragraphs of a text that speak of some words; pure.</summary>
+/// <summary>Selects the paragraphs of a document that best match a set of query words.</summary>
 internal static class BestPassages
 {
     private const int ShortestParagraph = 80;
     private const int LongestPassage = 700;
 
-    /// <summary>The best paragraphs in their order on the page; none when no word occurs.</summary>
-    /// <param name="text">Paragraphs by line.</param>
-    /// <param name="words">What they are to speak of.</param>
-    /// <param name="most">Most paragraphs.</param>
+    /// <summary>Returns the best-matching paragraphs in document order, or an empty list if no word occurs.</summary>
+    /// <param name="text">The document's text, with one paragraph per line.</param>
+    /// <param name="words">The query words.</param>
+    /// <param name="most">The maximum number of paragraphs to return.</param>
     public static IReadOnlyList<string> Of(string text, IReadOnlyList<string> words, int most)
     {
         var paragraphs = text.Split('\n').Where(line => line.Length >= ShortestParagraph).ToList();
         var met = paragraphs.ConvertAll(paragraph => words.Select(word => Speaks(paragraph, word)).ToList());
 
-        // A word that is everywhere tells nothing of a paragraph.
+        // Weight words by rarity, because a common word does not distinguish paragraphs.
         var rarity = words.Select((_, i) => Math.Log(1 + ((double)paragraphs.Count / (1 + met.Count(hits => hits[i]))))).ToList();
         return
         [

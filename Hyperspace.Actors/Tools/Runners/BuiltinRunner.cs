@@ -8,39 +8,42 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>One tool that comes with every peer.</summary>
+/// <summary>A tool that is built into every peer.</summary>
 internal interface IBuiltinTool
 {
-    /// <summary>The name in a configuration's "tool".</summary>
+    /// <summary>The name that selects this tool in a configuration's "tool" property.</summary>
     string Name { get; }
 
-    /// <summary>JSON Schema of its parameters, for whoever registers it without one.</summary>
+    /// <summary>The JSON Schema of the tool's parameters, used when a registration provides no schema.</summary>
     string InputSchema { get; }
 
-    /// <summary>What its configuration may have beside "type" and "tool".</summary>
+    /// <summary>The configuration properties that the tool accepts in addition to "type" and "tool".</summary>
     IReadOnlyList<string> Settings { get; }
 
-    /// <summary>As what this peer's own agents have it without anybody registering it; null: they don't.</summary>
+    /// <summary>The definition under which this peer's agents can call the tool without registering it, or null if the tool must be registered.</summary>
     LocalTool? Local => null;
 
-    /// <summary>Null when the configuration is usable.</summary>
+    /// <summary>Validates a configuration. Returns a refusal, or null if the configuration is valid.</summary>
     Refusal? Accept(JsonElement configuration);
 
     /// <inheritdoc cref="IToolRunner.Offered"/>
     void Offered(JsonElement configuration) { }
 
-    /// <summary>Runs it with parameters that fit the registered schema, which need not be <see cref="InputSchema"/>: read with care.</summary>
+    /// <summary>
+    /// Runs the tool. The parameters match the registered schema, which may differ from <see cref="InputSchema"/>, so implementations must read them
+    /// defensively.
+    /// </summary>
     Task<ToolRun> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken);
 }
 
-/// <summary>A built-in tool as this peer's own agents find it.</summary>
-/// <param name="Name">As they call it.</param>
-/// <param name="Description">What it does, for agents.</param>
-/// <param name="Capabilities">Lower-case tags.</param>
-/// <param name="ReadsFiles">It reads files of this machine: of its calls nothing is shared but that they were made.</param>
+/// <summary>The definition of a built-in tool as this peer's agents discover it.</summary>
+/// <param name="Name">The name that agents use to call the tool.</param>
+/// <param name="Description">The description that agents read.</param>
+/// <param name="Capabilities">The lowercase capability tags.</param>
+/// <param name="ReadsFiles">Whether the tool reads local files. If true, only the fact that a call was made is shared, never its content.</param>
 internal sealed record LocalTool(string Name, string Description, IReadOnlyList<string> Capabilities, bool ReadsFiles = false);
 
-/// <summary>Provider type "builtin": <c>{"tool": NAME, …}</c>.</summary>
+/// <summary>The runner for provider type "builtin". The configuration is <c>{"tool": NAME, …}</c>.</summary>
 internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunner
 {
     public const string TypeName = "builtin";
@@ -62,7 +65,7 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
             ? document.RootElement.RefuseOthers(["type", "tool", .. tool.Settings]) ?? tool.Accept(document.RootElement)
             : new Refusal(
                 ErrorCodes.InvalidParams,
-                $"A builtin provider names its \"tool\": one of {string.Join(", ", _tools.Keys.Order(StringComparer.Ordinal))}."
+                $"A builtin provider requires a \"tool\" property with one of these values: {string.Join(", ", _tools.Keys.Order(StringComparer.Ordinal))}."
             );
     }
 
@@ -72,7 +75,7 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
         _tools[document.RootElement.TextOf("tool")!].Offered(document.RootElement);
     }
 
-    /// <summary>The tools that this peer's own agents have without anybody registering them: free, and as <see cref="IBuiltinTool.Local"/> says.</summary>
+    /// <summary>Returns the free tools that this peer's agents can call without registration, as defined by <see cref="IBuiltinTool.Local"/>.</summary>
     public IReadOnlyList<RegisteredTool> Local() =>
         [
             .. from tool in _tools.Values

@@ -5,15 +5,15 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>A passage that a search found.</summary>
-/// <param name="File">Path inside the folder, with forward slashes.</param>
-/// <param name="Passage">The passage.</param>
-/// <param name="Score">Minus SQLite's bm25: higher fits better.</param>
+/// <summary>A passage returned by a document search.</summary>
+/// <param name="File">The file's path relative to the folder, with forward slashes.</param>
+/// <param name="Passage">The matching passage.</param>
+/// <param name="Score">The negated SQLite bm25 score. Higher is better.</param>
 internal sealed record FoundPassage(string File, Passage Passage, double Score);
 
 /// <summary>
-/// Full-text index (SQLite FTS5, in memory) over the text files of one folder. It looks at times and lengths at each
-/// use and re-reads what changed. Hidden files, links and anything over the limits are left out.
+/// An in-memory SQLite FTS5 index of the text files in one folder. On each use, the index compares modification times and sizes and reindexes changed files.
+/// Hidden files, links and files beyond the limits are skipped.
 /// </summary>
 internal sealed class DocumentIndex : IDisposable
 {
@@ -38,9 +38,9 @@ internal sealed class DocumentIndex : IDisposable
     private readonly Dictionary<string, Entry> _files = new(StringComparer.Ordinal);
     private long _nextRow = 1;
 
-    /// <summary>Makes an empty index, which is filled when it is asked first.</summary>
-    /// <param name="folder">The folder.</param>
-    /// <param name="begin">Tells others how far the filling is.</param>
+    /// <summary>Creates an empty index, which is built on first use.</summary>
+    /// <param name="folder">The folder to index.</param>
+    /// <param name="begin">Reports indexing progress.</param>
     public DocumentIndex(string folder, BeginWork? begin = null)
     {
         (_folder, _begin) = (Path.GetFullPath(folder), begin);
@@ -51,10 +51,10 @@ internal sealed class DocumentIndex : IDisposable
 
     private sealed record Entry(DateTime Written, long Length, long FirstRow, long Rows);
 
-    /// <summary>Reads the folder now. Nobody waits for it: why it can't be read is told to whoever asks.</summary>
+    /// <summary>Starts indexing in the background. If the folder cannot be read, the next query reports the error.</summary>
     public void Fill() => _ = Task.Run(() => FilesAsync(_closing.Token));
 
-    /// <summary>The best passages in which all (or any) of <paramref name="words"/> occur.</summary>
+    /// <summary>Returns the best passages that contain all, or optionally any, of <paramref name="words"/>.</summary>
     public async Task<IReadOnlyList<FoundPassage>> SearchAsync(IReadOnlyList<string> words, bool all, int limit, CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -89,7 +89,9 @@ internal sealed class DocumentIndex : IDisposable
         }
     }
 
-    /// <summary>The text of a file of this folder, or null when it has no such file. The name is looked up, never used as a path.</summary>
+    /// <summary>
+    /// Returns the text of an indexed file, or null if there is no such file. The name must be in the index, so it cannot be used as an arbitrary path.
+    /// </summary>
     public async Task<string?> ReadAsync(string file, CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -104,7 +106,7 @@ internal sealed class DocumentIndex : IDisposable
         }
     }
 
-    /// <summary>The files that are indexed.</summary>
+    /// <summary>Returns the relative paths of the indexed files.</summary>
     public async Task<IReadOnlyList<string>> FilesAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -151,7 +153,7 @@ internal sealed class DocumentIndex : IDisposable
             return;
         }
 
-        using var work = _begin?.Invoke($"Indexing the documents of {_folder}");
+        using var work = _begin?.Invoke($"Indexing documents in {_folder}");
         using var transaction = _database.BeginTransaction();
         try
         {
@@ -172,13 +174,13 @@ internal sealed class DocumentIndex : IDisposable
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
-                    // One that can't be read is left out, and tried again at the next use.
+                    // Skip an unreadable file. The next refresh retries it.
                 }
             }
         }
         finally
         {
-            // Whoever asks next goes on from here.
+            // Commit partial progress, so that the next refresh resumes from here.
             transaction.Commit();
         }
     }
@@ -220,7 +222,7 @@ internal sealed class DocumentIndex : IDisposable
         command.ExecuteNonQuery();
     }
 
-    // A file may grow between the walk and the read, so the read has its own bound.
+    // Limit the read as well, because a file can grow after it was enumerated.
     private static string Decode(string path)
     {
         using var reader = new StreamReader(path, Encoding.UTF8);

@@ -2,20 +2,20 @@ using System.Text;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>A piece of a document small enough to read at once.</summary>
+/// <summary>A short section of a document.</summary>
 /// <param name="Title">The document's first heading, or its file name.</param>
-/// <param name="Heading">The heading that the passage stands under; empty before the first.</param>
-/// <param name="Line">Its first line, from 1.</param>
-/// <param name="Text">Its paragraphs.</param>
+/// <param name="Heading">The heading above the passage, or empty if the passage precedes the first heading.</param>
+/// <param name="Line">The 1-based number of the passage's first line.</param>
+/// <param name="Text">The passage's paragraphs.</param>
 internal sealed record Passage(string Title, string Heading, int Line, string Text);
 
-/// <summary>Cuts documents into passages along headings and paragraphs; pure.</summary>
+/// <summary>Splits documents into passages at headings and paragraph breaks.</summary>
 internal static class DocumentText
 {
-    /// <summary>Longest passage, in characters; a longer paragraph is cut.</summary>
+    /// <summary>The maximum length of a passage, in characters. Longer paragraphs are split, and longer lines are truncated.</summary>
     public const int MaxPassage = 1500;
 
-    /// <summary>The passages of a document in order.</summary>
+    /// <summary>Splits a document into passages, in document order.</summary>
     public static IReadOnlyList<Passage> Split(string fileName, string text)
     {
         var passages = new List<Passage>();
@@ -51,7 +51,7 @@ internal static class DocumentText
                 continue;
             }
 
-            // A passage ends at a blank line once it is long enough, and anywhere when it is full.
+            // End a passage at a blank line once it is long enough, or at any line when it is full.
             var full = current.Length + line.Length + 1 > MaxPassage;
             if (full || (line.IsWhiteSpace() && !fenced && current.Length > MaxPassage / 2))
             {
@@ -71,7 +71,7 @@ internal static class DocumentText
         return passages.ConvertAll(p => p with { Title = name });
     }
 
-    /// <summary>The words of a user's query: letters and digits only, so that none is an operator of the query language.</summary>
+    /// <summary>Splits a user's query into distinct words. Keeps only letters and digits, so that the query cannot inject search operators.</summary>
     public static IReadOnlyList<string> Words(string query, int most = 32)
     {
         var words = new List<string>();

@@ -8,27 +8,29 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>The indexes of the folders that document tools serve, one per folder.</summary>
-/// <param name="open">What the peer's own agents may read; null: nothing.</param>
-/// <param name="begin">Tells others how far an index is.</param>
+/// <summary>Caches one document index for each folder that the document tools serve.</summary>
+/// <param name="open">The folders that this peer's agents may read, or null if they may read none.</param>
+/// <param name="begin">Reports indexing progress.</param>
 internal sealed class DocumentFolders(ToolFolders? open = null, BeginWork? begin = null) : IDisposable
 {
     private readonly ConcurrentDictionary<string, Lazy<DocumentIndex>> _indexes = new(StringComparer.Ordinal);
 
-    /// <summary>The index of a configuration's "folder"; for the peer's own agents, of the first folder that is open to them.</summary>
-    /// <exception cref="IOException">No folder is open, or it is not there.</exception>
+    /// <summary>
+    /// Returns the index for a configuration's "folder". If the configuration has no folder, uses the first folder that this peer's agents may read.
+    /// </summary>
+    /// <exception cref="IOException">No folder is allowed, or the folder does not exist.</exception>
     public DocumentIndex Of(JsonElement configuration)
     {
         var folder = configuration.TextOf("folder") is { } named ? Path.GetFullPath(named) : open?.First ?? throw new IOException(ToolFolders.Closed);
         if (!Directory.Exists(folder))
         {
-            throw new IOException($"This peer sees no folder '{folder}'.");
+            throw new IOException($"The folder '{folder}' does not exist on this peer.");
         }
 
         return _indexes.GetOrAdd(folder, f => new Lazy<DocumentIndex>(() => new DocumentIndex(f, begin))).Value;
     }
 
-    /// <summary>Begins the first index of a configuration's folder, so that no buyer waits for it.</summary>
+    /// <summary>Starts indexing a configuration's folder in the background, so that the first caller does not have to wait.</summary>
     public void Fill(JsonElement configuration)
     {
         if (configuration.TextOf("folder") is { } folder && Directory.Exists(folder))
@@ -37,12 +39,12 @@ internal sealed class DocumentFolders(ToolFolders? open = null, BeginWork? begin
         }
     }
 
-    /// <summary>Null when the configuration names a folder that is there.</summary>
+    /// <summary>Validates that the configuration specifies an existing folder. Returns a refusal, or null if it does.</summary>
     public static Refusal? Accept(JsonElement configuration) =>
         configuration.TextOf("folder") is not { Length: > 0 } folder
-            ? new Refusal(ErrorCodes.InvalidParams, "The configuration names a \"folder\" of documents.")
+            ? new Refusal(ErrorCodes.InvalidParams, "The configuration requires a \"folder\" that contains the documents.")
         : Directory.Exists(folder) ? null
-        : new Refusal(ErrorCodes.InvalidParams, $"There is no folder '{folder}'; create it or name another.");
+        : new Refusal(ErrorCodes.InvalidParams, $"The folder '{folder}' does not exist. Create it or specify another folder.");
 
     public void Dispose()
     {
@@ -53,7 +55,7 @@ internal sealed class DocumentFolders(ToolFolders? open = null, BeginWork? begin
     }
 }
 
-/// <summary>Built-in <c>docs-search</c>: full-text search over a folder of documents, ranked by bm25.</summary>
+/// <summary>The built-in <c>docs-search</c> tool. Runs a full-text search over a folder of documents and ranks the results by bm25.</summary>
 internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
 {
     public string Name => "docs-search";
@@ -61,9 +63,12 @@ internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
     public string InputSchema { get; } =
         """
             {"type":"object","properties":{
-            "query":{"type":"string","minLength":1,"maxLength":1000,"description":"Words to look for."},
-            "mode":{"enum":["all","any"],"default":"all","description":"Whether every word must occur in a passage, or any."},
-            "limit":{"type":"integer","minimum":1,"maximum":50,"default":5}
+            "query":{"type":"string","minLength":1,"maxLength":1000,"description":"Words to search for, as plain text.
+             Search operators are not supported."},
+            "mode":{"enum":["all","any"],"default":"all","description":"Use all to require every word in a passage,
+             or any to require at least one. Default: all."},
+            "limit":{"type":"integer","minimum":1,"maximum":50,"default":5,"description":"Maximum number of passages to return,
+             from 1 to 50. Default: 5."}
             },"required":["query"],"additionalProperties":false}
             """.ReplaceLineEndings("");
 
@@ -72,7 +77,8 @@ internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
     public LocalTool Local { get; } =
         new(
             "docs-search",
-            "Searches the documents of this machine's open folder (Markdown and text): finds passages by their words, with file and line.",
+            "Searches the documents (Markdown and text) in this machine's tool folder. "
+                + "Finds passages by their words and returns each passage with its file and line.",
             ["docs-search", "documents", "full-text"],
             ReadsFiles: true
         );
@@ -87,7 +93,7 @@ internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
         var words = DocumentText.Words(query);
         if (words.Count == 0)
         {
-            return ToolRun.Failure(ErrorCodes.InvalidParams, "The query holds no word; give letters or digits to look for.");
+            return ToolRun.Failure(ErrorCodes.InvalidParams, "The query contains no words. Include at least one letter or digit.");
         }
 
         IReadOnlyList<FoundPassage> found;
@@ -100,7 +106,7 @@ internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
         }
         catch (IOException e)
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, "The folder can't be read: " + e.Message);
+            return ToolRun.Failure(ErrorCodes.ToolFailed, "Could not read the folder: " + e.Message);
         }
 
         var text = new StringBuilder();
@@ -135,7 +141,7 @@ internal sealed class DocsSearch(DocumentFolders folders) : IBuiltinTool
     }
 }
 
-/// <summary>Built-in <c>docs-read</c>: a document, or one of its sections, by the file name that a search gave.</summary>
+/// <summary>The built-in <c>docs-read</c> tool. Returns a document or one of its sections, given a file name from a search result.</summary>
 internal sealed class DocsRead(DocumentFolders folders) : IBuiltinTool
 {
     public string Name => "docs-read";
@@ -143,8 +149,10 @@ internal sealed class DocsRead(DocumentFolders folders) : IBuiltinTool
     public string InputSchema { get; } =
         """
             {"type":"object","properties":{
-            "file":{"type":"string","minLength":1,"maxLength":512,"description":"File as docs-search names it; leave it out to list the files."},
-            "section":{"type":"string","maxLength":512,"description":"Only what stands under this heading."}
+            "file":{"type":"string","minLength":1,"maxLength":512,"description":"Relative path of the document, exactly as returned
+             by docs-search. Omit it to list all files."},
+            "section":{"type":"string","maxLength":512,"description":"Heading of the section to return, without the leading # characters.
+             Case-insensitive. Default: the whole document."}
             },"additionalProperties":false}
             """.ReplaceLineEndings("");
 
@@ -153,7 +161,7 @@ internal sealed class DocsRead(DocumentFolders folders) : IBuiltinTool
     public LocalTool Local { get; } =
         new(
             "docs-read",
-            "Gives the whole of a document, or one of its sections, by its file name; without one it lists the files.",
+            "Returns a whole document, or one of its sections, by file name. Lists the files if no file name is given.",
             ["docs-read"],
             ReadsFiles: true
         );
@@ -173,7 +181,7 @@ internal sealed class DocsRead(DocumentFolders folders) : IBuiltinTool
 
             if (await index.ReadAsync(file, cancellationToken).ConfigureAwait(false) is not { } text)
             {
-                return ToolRun.Failure(ErrorCodes.InvalidParams, $"The folder has no document '{file}'; take a file name that docs-search gave.");
+                return ToolRun.Failure(ErrorCodes.InvalidParams, $"Document '{file}' was not found. Use a file name returned by docs-search.");
             }
 
             if (parameters.TextOf("section") is not { } section)
@@ -188,11 +196,11 @@ internal sealed class DocsRead(DocumentFolders folders) : IBuiltinTool
                 .ToList();
             return passages.Count > 0
                 ? ToolRun.Success(string.Join("\n\n", passages))
-                : ToolRun.Failure(ErrorCodes.InvalidParams, $"'{file}' has no text under a heading '{section}'.");
+                : ToolRun.Failure(ErrorCodes.InvalidParams, $"'{file}' has no text under the heading '{section}'.");
         }
         catch (IOException e)
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, "The document can't be read: " + e.Message);
+            return ToolRun.Failure(ErrorCodes.ToolFailed, "Could not read the document: " + e.Message);
         }
     }
 }

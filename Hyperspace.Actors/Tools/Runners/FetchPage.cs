@@ -8,14 +8,14 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>A page that was read.</summary>
-/// <param name="Url">Where it was in the end, after redirects.</param>
-/// <param name="Page">Its text.</param>
+/// <summary>A web page that was fetched and parsed.</summary>
+/// <param name="Url">The final URL, after redirects.</param>
+/// <param name="Page">The page's readable content.</param>
 internal sealed record FetchedPage(Uri Url, ReadablePage Page);
 
 /// <summary>
-/// Built-in <c>fetch-page</c>: GETs a page and gives its readable text, title and links. At most 5 MiB and 5 redirects;
-/// private addresses only with <c>{"allowPrivate": true}</c>. Other tools read pages through it, too.
+/// The built-in <c>fetch-page</c> tool. Fetches a page with GET and returns its readable text, title and links. The limits are 5 MiB and 5 redirects. Private
+/// addresses require <c>{"allowPrivate": true}</c>. Other built-in tools also use this type to fetch pages.
 /// </summary>
 internal sealed partial class FetchPage : IBuiltinTool, IDisposable
 {
@@ -42,7 +42,8 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
     public LocalTool Local { get; } =
         new(
             "web-fetch",
-            "Reads a web page: gives its text without menus and markup, its title and its links. Give it the url; it reads HTML, plain text and JSON.",
+            "Reads a web page and returns its title, its links and its text without menus or markup. Supports HTML, plain text and JSON. "
+                + "Pass an http or https url. maxCharacters limits the text (default: 20000).",
             ["web", "web-fetch", "fetch", "scraping"]
         );
 
@@ -55,7 +56,7 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
     {
         if (!Uri.TryCreate(parameters.TextOf("url"), UriKind.Absolute, out var url) || (url.Scheme != Uri.UriSchemeHttp && url.Scheme != Uri.UriSchemeHttps))
         {
-            return ToolRun.Failure(ErrorCodes.InvalidParams, "The url starts with http:// or https://.");
+            return ToolRun.Failure(ErrorCodes.InvalidParams, "Invalid url: expected an absolute URL that starts with http:// or https://.");
         }
 
         var (page, refusal) = await ReadAsync(url, configuration.FlagOf("allowPrivate"), cancellationToken).ConfigureAwait(false);
@@ -64,10 +65,10 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
             : Show(page, parameters.NumberOf("maxCharacters", DefaultCharacters, MaxCharacters));
     }
 
-    /// <summary>A page or another text as a reader sees it, or why it can't be read.</summary>
-    /// <param name="url">Where it is.</param>
-    /// <param name="allowPrivate">Whether it may be in a private network, or redirect there.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Fetches a web page or text document. Returns its readable content or a refusal.</summary>
+    /// <param name="url">The URL to fetch.</param>
+    /// <param name="allowPrivate">Whether the URL and its redirects may point to a private network.</param>
+    /// <param name="cancellationToken">Cancels the fetch.</param>
     public async Task<(FetchedPage? Page, Refusal? Refusal)> ReadAsync(Uri url, bool allowPrivate, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -84,18 +85,17 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
             return Failed(
                 ErrorCodes.ToolFailed,
                 e.InnerException is AddressRefusedException refused
-                    ? $"The page can't be fetched: {refused.Message}; pages of private networks are only fetched when the tool is registered "
-                        + "with \"allowPrivate\": true."
-                    : $"The page can't be fetched: {e.Message}"
+                    ? $"Could not fetch the page: {refused.Message}. To fetch from private networks, register the tool with \"allowPrivate\": true."
+                    : $"Could not fetch the page: {e.Message}"
             );
         }
         catch (IOException e)
         {
-            return Failed(ErrorCodes.ToolFailed, $"The page can't be fetched: {e.Message}");
+            return Failed(ErrorCodes.ToolFailed, $"Could not fetch the page: {e.Message}");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return Failed(ErrorCodes.Timeout, $"The page took longer than {LongestFetch.TotalSeconds} seconds.");
+            return Failed(ErrorCodes.Timeout, $"Fetching the page timed out after {LongestFetch.TotalSeconds} seconds.");
         }
     }
 
@@ -111,13 +111,13 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
     {
         handler.MaxAutomaticRedirections = 5;
         handler.UseCookies = false;
-        // A proxy would connect in our stead, past the address check.
+        // A proxy would open the connection itself and bypass the address check.
         handler.UseProxy = false;
         handler.AutomaticDecompression = DecompressionMethods.All;
         handler.ConnectTimeout = TimeSpan.FromSeconds(10);
         handler.MaxResponseHeadersLength = 64;
 
-        // Whose page it is has no part in the caller's trace.
+        // Do not send the caller's trace context to third-party sites.
         handler.ActivityHeadersPropagator = null;
         var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         client.DefaultRequestHeaders.UserAgent.ParseAdd("hyperspace-fetch-page/1");
@@ -131,24 +131,24 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
         var type = response.Content.Headers.ContentType?.MediaType ?? "text/plain";
         if ((int)response.StatusCode is >= 300)
         {
-            return Failed(ErrorCodes.ToolFailed, $"{url} answered {(int)response.StatusCode} {response.ReasonPhrase}.");
+            return Failed(ErrorCodes.ToolFailed, $"{url} returned {(int)response.StatusCode} {response.ReasonPhrase}.");
         }
 
         var html = type is "text/html" or "application/xhtml+xml";
         if (!html && !type.StartsWith("text/", StringComparison.Ordinal) && type is not ("application/json" or "application/xml"))
         {
-            return Failed(ErrorCodes.ToolFailed, $"{url} is {type}; only HTML and text can be read.");
+            return Failed(ErrorCodes.ToolFailed, $"{url} has content type {type}. Only HTML and text are supported.");
         }
 
         using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
         if (await BoundedReader.ReadAsync(body, MaxBytes, cancellationToken).ConfigureAwait(false) is not { } bytes)
         {
-            return Failed(ErrorCodes.TooLarge, $"{url} has more than {MaxBytes} bytes.");
+            return Failed(ErrorCodes.TooLarge, $"The page at {url} exceeds {MaxBytes} bytes.");
         }
 
         var charset = response.Content.Headers.ContentType?.CharSet ?? (html ? CharsetOf(bytes) : null);
         return BoundedReader.Decode(bytes, charset) is not { } text
-                ? Failed(ErrorCodes.ToolFailed, $"{url} is in the charset {charset}, which is unknown here.")
+                ? Failed(ErrorCodes.ToolFailed, $"{url} uses the unsupported charset {charset}.")
             : html ? (new FetchedPage(url, ReadablePage.FromHtml(text, url)), null)
             : (new FetchedPage(url, new ReadablePage("", text, [])), null);
     }
@@ -170,17 +170,19 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
                 links = page.Links.Select(l => new { text = l.Text, url = l.Url }),
             }
         );
-        var more = cut == 0 ? null : $"The page has {cut} more characters; a larger maxCharacters gives up to {MaxCharacters}.";
+        var more = cut == 0 ? null : $"Truncated: the page has {cut} more characters. Increase maxCharacters to get up to {MaxCharacters}.";
         return ToolRun.Success($"{(page.Title.Length > 0 ? $"# {page.Title}\n\n" : "")}{shown}{(more is null ? "" : $"\n\n[{more}]")}", structured) with
         {
             LeftOut = more,
         };
     }
 
-    /// <summary>The charset that a page names, where browsers look for it; null when that can't be it.</summary>
+    /// <summary>
+    /// Returns the charset declared in a meta tag in the first 1024 bytes, as browsers do. Returns null if the charset is missing or unusable.
+    /// </summary>
     private static string? CharsetOf(byte[] page)
     {
-        // A name that can be read byte by byte is in no UTF-16, whatever it says (HTML standard, "prescan a byte stream").
+        // If the declaration is readable as single bytes, the page cannot be UTF-16 (HTML standard, "prescan a byte stream").
         var name = Charset().Match(Encoding.Latin1.GetString(page, 0, Math.Min(1024, page.Length))).Groups[1].Value;
         return name.StartsWith("utf-16", StringComparison.OrdinalIgnoreCase) || BoundedReader.EncodingOf(name) is null ? null : name;
     }

@@ -12,10 +12,10 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>
-/// Provider type "http": POSTs the parameters to <c>{"url": …, "headers"?: {…}}</c> and gives the body back: as text, or as a content block
-/// when it is none. The URL is this peer's owner's choice, so private addresses are allowed; redirects are not followed.
+/// The runner for provider type "http". The configuration is <c>{"url": …, "headers"?: {…}}</c>. Posts the parameters to the URL and returns the response body
+/// as text, or as a content block if the body is binary. Private addresses are allowed, because this peer's owner chose the URL. Redirects are not followed.
 /// </summary>
-/// <param name="signed">Tells the server of the call; null: nobody does.</param>
+/// <param name="signed">Adds signed call details to each request, or null to send unsigned requests.</param>
 internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, IDisposable
 {
     private readonly HttpClient _client = new(
@@ -34,7 +34,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
 
     public string Type => "http";
 
-    /// <summary>Whether a tool's URL means another server on each machine.</summary>
+    /// <summary>Returns whether a tool's URL refers to the local machine and therefore resolves to a different server on each machine.</summary>
     public static bool IsOnThisMachine(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
@@ -51,7 +51,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         return document.RootElement.RefuseOthers(["type", "url", "headers"])
             ?? (
                 UrlOf(document.RootElement) is null
-                    ? new Refusal(ErrorCodes.InvalidParams, "An http provider has a \"url\" that starts with http:// or https://.")
+                    ? new Refusal(ErrorCodes.InvalidParams, "An http provider requires a \"url\" that starts with http:// or https://.")
                     : null
             )
             ?? (
@@ -59,7 +59,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
                     ? null
                     : new Refusal(
                         ErrorCodes.InvalidParams,
-                        "'provider.headers' must be an object of HTTP headers and their texts, as {\"Authorization\": \"Bearer …\"}."
+                        "'provider.headers' must be an object that maps HTTP header names to strings, such as {\"Authorization\": \"Bearer …\"}."
                     )
             );
     }
@@ -81,7 +81,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
             using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
             if (await BoundedReader.ReadAsync(body, ToolLimits.ResultBytes, cancellationToken).ConfigureAwait(false) is not { } bytes)
             {
-                return ToolRun.Failure(ErrorCodes.TooLarge, $"The endpoint's answer has more than {ToolLimits.ResultBytes} bytes.");
+                return ToolRun.Failure(ErrorCodes.TooLarge, $"The endpoint's response exceeds {ToolLimits.ResultBytes} bytes.");
             }
 
             var run = RunOf(bytes, response.Content.Headers.ContentType);
@@ -89,7 +89,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
                 ? run
                 : ToolRun.Failure(
                     ErrorCodes.ToolFailed,
-                    $"The endpoint answered {(int)response.StatusCode} {response.ReasonPhrase}.",
+                    $"The endpoint returned {(int)response.StatusCode} {response.ReasonPhrase}.",
                     run.Content,
                     run.Structured,
                     run.Blocks
@@ -97,13 +97,13 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, $"The endpoint can't be reached: {e.Message}");
+            return ToolRun.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {e.Message}");
         }
     }
 
     /// <summary>
-    /// Each event of a <c>text/event-stream</c> is a token, up to one that says <c>[DONE]</c>; of any other answer each line. An
-    /// endpoint that sends more than a token's or a stream's limit is cut off with an error.
+    /// Streams the endpoint's response as tokens. For <c>text/event-stream</c>, each event before <c>[DONE]</c> is a token. For other content types, each line
+    /// is a token. The stream ends with an error if a token or the body exceeds its size limit.
     /// </summary>
     public IAsyncEnumerable<ToolToken> StreamAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
         StreamAsync(RequestOf(configuration, parameters), cancellationToken);
@@ -128,7 +128,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
             yield return new ToolToken(
                 "",
                 $"{ErrorCodes.ToolFailed}: The endpoint "
-                    + $"{(response is null ? "can't be reached." : $"answered {(int)response.StatusCode} {response.ReasonPhrase}.")}"
+                    + $"{(response is null ? "is unreachable." : $"returned {(int)response.StatusCode} {response.ReasonPhrase}.")}"
             );
             yield break;
         }
@@ -139,7 +139,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         {
             var reason = encoding is null
                 ? UnknownCharset(type!)
-                : $"The endpoint answered with {type!.MediaType}, which is no text to stream; register the tool without perTokens.";
+                : $"The endpoint returned {type!.MediaType}, which cannot be streamed as text. Register the tool without perTokens.";
             yield return new ToolToken("", $"{ErrorCodes.ToolFailed}: {reason}");
             yield break;
         }
@@ -205,7 +205,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
             );
     }
 
-    // The library keeps the headers of the body apart; its type is the only one that is set already.
+    // HttpClient stores content headers separately. Content-Type is the only one that is already set.
     private static bool TryAdd(HttpRequestMessage request, JsonProperty header)
     {
         if (header.Name.Equals("Content-Type", StringComparison.OrdinalIgnoreCase))
@@ -235,7 +235,9 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
             : ToolRun.Failure(ErrorCodes.ToolFailed, UnknownCharset(type!));
     }
 
-    /// <summary>Pictures, sound and films are, texts are not; of anything else the bytes tell.</summary>
+    /// <summary>
+    /// Returns whether a response body is binary. Images, audio and video are binary, and text types are not. For other types, the bytes are inspected.
+    /// </summary>
     private static bool IsBinary(MediaTypeHeaderValue? type, ReadOnlySpan<byte> body) =>
         type?.MediaType?.ToLowerInvariant().Split('/')[0] switch
         {
@@ -245,5 +247,5 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         };
 
     private static string UnknownCharset(MediaTypeHeaderValue type) =>
-        $"The endpoint's text is in the charset {type.CharSet}, which is unknown here; let it answer in UTF-8.";
+        $"The endpoint's response uses the unsupported charset {type.CharSet}. Configure the endpoint to return UTF-8.";
 }

@@ -7,46 +7,46 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>Carries out the tools of one provider type. The token is cancelled at the deadline and when the caller goes away.</summary>
+/// <summary>Runs the tools of one provider type. The cancellation token passed to a run is canceled at the deadline or when the caller disconnects.</summary>
 internal interface IToolRunner
 {
-    /// <summary>"builtin", "http" or "mcp".</summary>
+    /// <summary>The provider type, such as "builtin", "http" or "mcp".</summary>
     string Type { get; }
 
-    /// <summary>The longest run of its tools, whatever their callers' deadlines.</summary>
+    /// <summary>The maximum run duration of this runner's tools, regardless of the caller's deadline.</summary>
     TimeSpan LongestRun => ToolLimits.RunTime;
 
-    /// <summary>Is the configuration one that this runner can work with? Asked at registration; null when it is.</summary>
+    /// <summary>Validates a provider configuration at registration. Returns a refusal, or null if the configuration is valid.</summary>
     Refusal? Accept(string configuration);
 
-    /// <summary>A tool with that configuration is offered from now on: what its first caller would wait for may begin.</summary>
+    /// <summary>Called when a tool with this configuration is offered, so that the runner can warm up before the first call.</summary>
     void Offered(string configuration) { }
 
-    /// <summary>The schema of a tool that is registered without one, if the runner knows it.</summary>
+    /// <summary>Returns the input schema for a tool that is registered without one, or null if the runner has no default.</summary>
     string? SchemaOf(string configuration) => null;
 
-    /// <summary>Can the tool run now? Asked before any money is taken; null when it can.</summary>
+    /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
     ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken);
 
-    /// <summary>The parameters with what a tool must know of its caller, if it must.</summary>
-    /// <param name="parameters">JSON object.</param>
-    /// <param name="caller">The peer that calls, proven by its connection; null: a client without one.</param>
+    /// <summary>Adds the caller's identity to the parameters if the tool needs it.</summary>
+    /// <param name="parameters">The parameters as a JSON object.</param>
+    /// <param name="caller">The calling peer, authenticated by its connection, or null if the client is not a peer.</param>
     string WithCaller(string parameters, PeerId? caller) => parameters;
 
-    /// <summary>Runs the tool with parameters that fit its schema. A failure is a value.</summary>
-    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    /// <summary>Runs a tool with parameters that match its schema. Failures are returned, not thrown.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken);
 
-    /// <summary>As above, by a runner that tells its tools of the call.</summary>
-    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    /// <summary>Runs a tool and passes it the caller and price, if the runner supports that. Failures are returned, not thrown.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     Task<ToolRun> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall call, CancellationToken cancellationToken) =>
         RunAsync(definition, configuration, parameters, cancellationToken);
 
     /// <summary>
-    /// Runs a tool that streams, token by token, no faster than they are taken. A failure is the last token's error. A runner
-    /// that cannot stream gives its whole result as one token.
+    /// Runs a streaming tool and yields tokens at the consumer's pace. A failure is reported as the error of the last token. A runner that cannot stream yields
+    /// its whole result as one token.
     /// </summary>
-    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     async IAsyncEnumerable<ToolToken> StreamAsync(
         ToolDefinition definition,
         string configuration,
@@ -58,8 +58,8 @@ internal interface IToolRunner
         yield return new ToolToken(run.Content, run.Ok ? null : run.Error);
     }
 
-    /// <summary>As above, by a runner that tells its tools of the call.</summary>
-    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    /// <summary>Runs a streaming tool and passes it the caller and price, if the runner supports that.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     IAsyncEnumerable<ToolToken> StreamAsync(
         ToolDefinition definition,
         string configuration,
@@ -69,24 +69,24 @@ internal interface IToolRunner
     ) => StreamAsync(definition, configuration, parameters, cancellationToken);
 }
 
-/// <summary>A piece of a streamed result: what one token's price is charged for.</summary>
-/// <param name="Text">What the tool said; nothing is charged for an error.</param>
-/// <param name="Error">A code and a sentence when the tool failed here; it is the last one.</param>
+/// <summary>One chunk of a streamed result, which is charged as one token.</summary>
+/// <param name="Text">The tool's output. A token with an error is not charged.</param>
+/// <param name="Error">The error code and message if the tool failed, or null otherwise. A token with an error ends the stream.</param>
 internal sealed record ToolToken(string Text, string? Error = null);
 
-/// <summary>The runners by type.</summary>
+/// <summary>The tool runners, keyed by provider type.</summary>
 internal sealed class ToolRunners(IEnumerable<IToolRunner> runners)
 {
     private readonly Dictionary<string, IToolRunner> _runners = runners.ToDictionary(r => r.Type, StringComparer.Ordinal);
 
-    /// <summary>Could a tool be registered with that provider? Null when it could.</summary>
+    /// <summary>Validates a provider's type and configuration. Returns a refusal, or null if a tool can be registered with the provider.</summary>
     public Refusal? Accept(ToolProvider provider)
     {
         if (!_runners.TryGetValue(provider.Type, out var runner))
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
-                $"A provider's type is one of {string.Join(", ", _runners.Keys.Order(StringComparer.Ordinal))}, not '{provider.Type}'."
+                $"Invalid provider type '{provider.Type}': expected one of {string.Join(", ", _runners.Keys.Order(StringComparer.Ordinal))}."
             );
         }
 
@@ -96,13 +96,15 @@ internal sealed class ToolRunners(IEnumerable<IToolRunner> runners)
         }
         catch (JsonException e)
         {
-            return new Refusal(ErrorCodes.InvalidParams, $"The provider's configuration is not what '{provider.Type}' takes: {e.Message}");
+            return new Refusal(ErrorCodes.InvalidParams, $"Invalid configuration for provider type '{provider.Type}': {e.Message}");
         }
     }
 
-    /// <summary>The schema of a tool that is registered without one, if its runner knows it; the provider was accepted before.</summary>
+    /// <summary>
+    /// Returns the input schema for a tool that is registered without one, or null if its runner has no default. The provider must already be validated.
+    /// </summary>
     public string? SchemaOf(ToolProvider provider) => For(provider).SchemaOf(provider.Configuration);
 
-    /// <summary>The runner of a registered tool.</summary>
+    /// <summary>Returns the runner for a registered tool's provider.</summary>
     public IToolRunner For(ToolProvider provider) => _runners[provider.Type];
 }

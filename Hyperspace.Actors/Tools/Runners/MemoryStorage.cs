@@ -10,11 +10,11 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>
-/// Built-in <c>memory-storage</c>: room for notes on this peer's disk, beyond what is free. Whoever registers it sets the price of a call, and with
-/// <c>{"megabytes": N, "days": N}</c> what it gives (100 and 30 unless told).
+/// The built-in <c>memory-storage</c> tool. Grants storage quota for notes on this peer beyond the free quota. The registration sets the price per call, and
+/// <c>{"megabytes": N, "days": N}</c> sets the grant (default: 100 megabytes for 30 days).
 /// </summary>
-/// <param name="registry">Where the memory is found.</param>
-/// <param name="time">The time.</param>
+/// <param name="registry">The actor registry, used to find the memory actor.</param>
+/// <param name="time">The time provider.</param>
 internal sealed class MemoryStorage(IReadOnlyActorRegistry registry, TimeProvider time) : IBuiltinTool
 {
     private const int Megabytes = 100;
@@ -28,7 +28,8 @@ internal sealed class MemoryStorage(IReadOnlyActorRegistry registry, TimeProvide
     public string InputSchema { get; } =
         """
             {"type":"object","properties":{
-            "peerId":{"type":"string","maxLength":128,"description":"Whose notes get the room."}
+            "peerId":{"type":"string","maxLength":128,"description":"Id of the peer that receives the additional storage quota
+             for its notes, as returned by node.info."}
             },"required":["peerId"],"additionalProperties":false}
             """.ReplaceLineEndings("");
 
@@ -40,7 +41,7 @@ internal sealed class MemoryStorage(IReadOnlyActorRegistry registry, TimeProvide
     {
         if (!PeerId.TryParse(parameters.TextOf("peerId"), out var peer))
         {
-            return ToolRun.Failure(ErrorCodes.InvalidParams, "peerId is no peer's id; node.info tells yours.");
+            return ToolRun.Failure(ErrorCodes.InvalidParams, "Invalid peerId. Use node.info to get your peer id.");
         }
 
         var megabytes = configuration.NumberOf("megabytes", Megabytes, MaxMegabytes);
@@ -51,6 +52,6 @@ internal sealed class MemoryStorage(IReadOnlyActorRegistry registry, TimeProvide
             .ConfigureAwait(false);
         return reply is Refusal refusal
             ? ToolRun.Failure(refusal.Code, refusal.Message)
-            : ToolRun.Success($"{megabytes} MB more for notes of {peer} until {until:yyyy-MM-dd}.");
+            : ToolRun.Success($"Granted {peer} an additional {megabytes} MB for notes until {until:yyyy-MM-dd}.");
     }
 }

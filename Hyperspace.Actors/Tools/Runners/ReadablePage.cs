@@ -4,16 +4,16 @@ using AngleSharp.Html.Parser;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>A link of a page.</summary>
+/// <summary>A hyperlink on a web page.</summary>
 internal sealed record PageLink(string Text, string Url);
 
-/// <summary>What a reader sees of an HTML page: title, text by blocks, links; pure. No script runs and nothing is loaded.</summary>
+/// <summary>The readable content of an HTML page: its title, text blocks and links. Parsing runs no scripts and loads no resources.</summary>
 internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<PageLink> Links)
 {
     private const int MaxLinks = 100;
     private const int MaxDepth = 256;
 
-    // SmartReader looks at each element several times, and can't be stopped: three seconds for the worst page of that size.
+    // SmartReader visits each element several times and cannot be canceled. The worst case at this size takes three seconds.
     private const int MaxElementsToWeigh = 3000;
     private static readonly HashSet<string> Skipped = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -86,7 +86,7 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         return new ReadablePage(Squeeze(document.Title ?? ""), Lines(text.ToString()), links);
     }
 
-    /// <summary>The part of a page that reads as an article, where the page does not say which it is; null when none does.</summary>
+    /// <summary>Detects the main article of a page that does not mark one. Returns null if no article is found.</summary>
     private static IElement? ArticleIn(IDocument document, string html, Uri address) =>
         document.All.Length <= MaxElementsToWeigh && new SmartReader.Reader(address.ToString(), html).GetArticle() is { IsReadable: true } article
             ? new HtmlParser().ParseDocument(article.Content).Body
@@ -129,7 +129,7 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         || element.HasAttribute("hidden")
         || element.GetAttribute("aria-hidden") == "true"
         || element.GetAttribute("role") == "navigation"
-        // The numbers of footnotes, and the links to edit a section of a wiki.
+        // Footnote markers and wiki "edit section" links.
         || (element.LocalName == "sup" && element.QuerySelector("a[href^='#']") is not null)
         || element.ClassList.Contains("mw-editsection");
 

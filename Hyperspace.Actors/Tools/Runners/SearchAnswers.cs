@@ -4,19 +4,19 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>A page that a search found.</summary>
-/// <param name="Title">Its title.</param>
-/// <param name="Url">Where it is.</param>
-/// <param name="Snippet">What the search shows of it; may be empty.</param>
+/// <summary>A page returned by a web search.</summary>
+/// <param name="Title">The page's title.</param>
+/// <param name="Url">The page's URL.</param>
+/// <param name="Snippet">The excerpt from the search engine. May be empty.</param>
 internal sealed record SearchHit(string Title, Uri Url, string Snippet);
 
 /// <summary>
-/// How searches are asked and what they answer; pure. MediaWiki's action API (<c>api.php</c>, with <c>generator=search</c>), and what SearXNG gives
-/// for <c>format=json</c>.
+/// Builds search requests and parses their responses. Supports MediaWiki's action API (<c>api.php</c> with <c>generator=search</c>) and SearXNG with
+/// <c>format=json</c>.
 /// </summary>
 internal static class SearchAnswers
 {
-    /// <summary>The address that asks a search.</summary>
+    /// <summary>Builds the request URL for a search.</summary>
     public static Uri Ask(Uri endpoint, string query, int most)
     {
         var asked = endpoint.AbsolutePath.EndsWith("/api.php", StringComparison.Ordinal)
@@ -27,9 +27,9 @@ internal static class SearchAnswers
         return new UriBuilder(endpoint) { Query = own.Length > 0 ? $"{own}&{asked}" : asked }.Uri;
     }
 
-    /// <summary>What was found, best first.</summary>
-    /// <exception cref="JsonException">It is no JSON.</exception>
-    /// <exception cref="InvalidDataException">It is another answer, or an error.</exception>
+    /// <summary>Parses a search response and returns the hits, best first.</summary>
+    /// <exception cref="JsonException">The response is not valid JSON.</exception>
+    /// <exception cref="InvalidDataException">The response is an error or has an unsupported format.</exception>
     public static IReadOnlyList<SearchHit> Read(string answer)
     {
         using var document = StrictJson.Parse(answer);
@@ -44,11 +44,11 @@ internal static class SearchAnswers
             return HitsOf(results.EnumerateArray(), "url", "content");
         }
 
-        // MediaWiki leaves "query" out when nothing was found.
+        // MediaWiki omits "query" when there are no results.
         return root.ValueKind == JsonValueKind.Object && root.TryGetProperty("query", out var query) && query.TryGetProperty("pages", out var pages)
                 ? HitsOf(pages.EnumerateArray().OrderBy(page => page.NumberOf("index", int.MaxValue, int.MaxValue)), "fullurl", "")
             : root.ValueKind == JsonValueKind.Object && root.TryGetProperty("batchcomplete", out _) ? []
-            : throw new InvalidDataException("it has neither \"results\" nor \"query\".");
+            : throw new InvalidDataException("the response has neither \"results\" nor \"query\".");
     }
 
     private static IReadOnlyList<SearchHit> HitsOf(IEnumerable<JsonElement> found, string url, string snippet) =>

@@ -7,24 +7,24 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>The call that a tool is run for.</summary>
-/// <param name="Key">Who calls, and the caller's name for the call.</param>
-/// <param name="Price">What is paid for it.</param>
+/// <summary>The identity and price of the call for which a tool runs.</summary>
+/// <param name="Key">The caller and its request id.</param>
+/// <param name="Price">The price paid for the call.</param>
 internal sealed record PricedCall(CallKey Key, ToolPrice Price);
 
 /// <summary>
-/// Tells the server behind a tool who calls it and what was paid, signed with this peer's key by HTTP Message Signatures (RFC 9421), so that the server
-/// can tell this peer's requests from anybody's. docs/tools.md is the contract.
+/// Adds the caller and price to requests for an HTTP tool, and signs them with this peer's key using HTTP Message Signatures (RFC 9421). The tool's server can
+/// then verify that a request came from this peer. The contract is in docs/tools.md.
 /// </summary>
 internal sealed class SignedRequests(PeerIdentity identity, TimeProvider time)
 {
     private const string Label = "hyperspace";
 
-    /// <summary>Adds the headers, in place of any of the same names.</summary>
-    /// <param name="request">The request, with its URL.</param>
-    /// <param name="body">Its body.</param>
+    /// <summary>Adds the call and signature headers to a request, replacing any headers with the same names.</summary>
+    /// <param name="request">The request to sign, with its URL already set.</param>
+    /// <param name="body">The request body.</param>
     /// <param name="tool">The tool's name.</param>
-    /// <param name="call">The call.</param>
+    /// <param name="call">The caller, request id and price.</param>
     public void Sign(HttpRequestMessage request, ReadOnlySpan<byte> body, string tool, PricedCall call)
     {
         (string Name, string Value)[] headers =
@@ -47,7 +47,7 @@ internal sealed class SignedRequests(PeerIdentity identity, TimeProvider time)
         }
     }
 
-    /// <summary>The signature parameters of components, and the signature base that is signed (RFC 9421, 2.5).</summary>
+    /// <summary>Builds the signature parameters and the signature base for a list of components (RFC 9421, 2.5).</summary>
     internal static (string Parameters, string Text) Base(IReadOnlyList<(string Name, string Value)> components, string further)
     {
         var parameters = $"({string.Join(' ', components.Select(c => $"\"{c.Name}\""))}){further}";

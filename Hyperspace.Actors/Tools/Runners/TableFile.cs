@@ -6,8 +6,8 @@ using SQLitePCL;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>
-/// A SQLite file that is only read, or a CSV file as the table <c>data</c> in memory. Queries can neither write nor open another file: SQLite asks
-/// for each thing that a statement does (sqlite3_set_authorizer).
+/// A read-only SQLite file, or a CSV file loaded into the in-memory table <c>data</c>. An authorizer (sqlite3_set_authorizer) checks every action, so queries
+/// cannot write or open other files.
 /// </summary>
 internal sealed class TableFile : IDisposable
 {
@@ -22,13 +22,13 @@ internal sealed class TableFile : IDisposable
 
     private TableFile(SqliteConnection database) => (_database, _query) = (database, database.CreateCommand());
 
-    /// <summary>Each table or view with its columns: <c>name(column, …)</c>.</summary>
+    /// <summary>The tables and views, each formatted as <c>name(column, …)</c>.</summary>
     public IReadOnlyList<string> Tables { get; private set; } = [];
 
-    /// <summary>Opens a file.</summary>
-    /// <param name="path">Its full path.</param>
-    /// <param name="cancellationToken">Ends reading it, and any later query.</param>
-    /// <exception cref="InvalidDataException">It is neither, or too large.</exception>
+    /// <summary>Opens a SQLite or CSV file.</summary>
+    /// <param name="path">The file's full path.</param>
+    /// <param name="cancellationToken">Cancels loading the file and all later queries.</param>
+    /// <exception cref="InvalidDataException">The file is neither SQLite nor CSV, or is too large.</exception>
     public static TableFile Open(string path, CancellationToken cancellationToken)
     {
         var isDatabase = IsDatabase(path);
@@ -59,8 +59,8 @@ internal sealed class TableFile : IDisposable
         }
     }
 
-    /// <summary>Runs a query. Its reader is read before the next one.</summary>
-    /// <exception cref="SqliteException">It is wrong, took too long, or would do more than read.</exception>
+    /// <summary>Runs a query. Finish reading the results before running the next query.</summary>
+    /// <exception cref="SqliteException">The query is invalid, timed out, or is not read-only.</exception>
     public SqliteDataReader Query(string sql)
     {
         _query.CommandText = sql;
@@ -113,12 +113,12 @@ internal sealed class TableFile : IDisposable
         return tables;
     }
 
-    /// <summary>Reads the file twice: what is in a column decides whether it is one of numbers.</summary>
+    /// <summary>Imports a CSV file in two passes. The first pass detects the numeric columns.</summary>
     private void Import(string path, CancellationToken cancellationToken)
     {
         if (new FileInfo(path).Length > MaxCsvBytes)
         {
-            throw new InvalidDataException($"a CSV file has at most {MaxCsvBytes >> 20} MiB; import it into a SQLite file.");
+            throw new InvalidDataException($"the CSV file exceeds {MaxCsvBytes >> 20} MiB. Import it into a SQLite file.");
         }
 
         var names = new List<string>();
@@ -140,7 +140,7 @@ internal sealed class TableFile : IDisposable
 
         if (names.Count == 0)
         {
-            throw new InvalidDataException("it is empty.");
+            throw new InvalidDataException("the file is empty.");
         }
 
         var columns = names.Zip(isNumeric, (name, number) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\" {(number ? "NUMERIC" : "TEXT")}");
@@ -179,7 +179,7 @@ internal sealed class TableFile : IDisposable
             var row = reader.Current.ToArray();
             if (row.Length > MaxColumns || Array.Exists(row, value => value.Contains('\0', StringComparison.Ordinal)))
             {
-                throw new InvalidDataException($"it is neither a SQLite file nor a CSV file of up to {MaxColumns} columns.");
+                throw new InvalidDataException($"expected a SQLite file or a CSV file with at most {MaxColumns} columns.");
             }
 
             yield return row;
@@ -206,7 +206,7 @@ internal sealed class TableFile : IDisposable
         ];
     }
 
-    // 007 is a code: as a number it would lose its zeros.
+    // Treat values such as 007 as text, so that they keep their leading zeros.
     private static bool IsNumber(string text) =>
         decimal.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out _)
         && !(text.TrimStart('-', '+') is ['0', >= '0' and <= '9', ..])

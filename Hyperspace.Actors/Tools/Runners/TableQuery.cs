@@ -8,8 +8,8 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>Built-in <c>table-query</c>: SQL over a CSV or SQLite file, which it only reads.</summary>
-/// <param name="files">What may be read.</param>
+/// <summary>The built-in <c>table-query</c> tool. Runs a read-only SQL query on a CSV or SQLite file.</summary>
+/// <param name="files">The folders that the tool may read.</param>
 internal sealed class TableQuery(ToolFolders files) : IBuiltinTool
 {
     private const int DefaultRows = 100;
@@ -24,10 +24,12 @@ internal sealed class TableQuery(ToolFolders files) : IBuiltinTool
     public string InputSchema { get; } =
         """
             {"type":"object","properties":{
-            "file":{"type":"string","minLength":1,"maxLength":1024,"description":"Path of a CSV or SQLite file."},
-            "sql":{"type":"string","maxLength":20000,"description":"One SELECT in SQLite's SQL. A CSV file is the table data.
-             Leave it out to see tables and columns."},
-            "limit":{"type":"integer","minimum":1,"maximum":1000,"default":100,"description":"Most rows."}
+            "file":{"type":"string","minLength":1,"maxLength":1024,"description":"Path of a CSV or SQLite file, either absolute or
+             relative to a folder that the tool may read."},
+            "sql":{"type":"string","maxLength":20000,"description":"One SELECT statement in SQLite syntax. A CSV file is loaded as
+             a table named data, with its first row as column names. Omit sql to list the tables and columns."},
+            "limit":{"type":"integer","minimum":1,"maximum":1000,"default":100,"description":"Maximum number of rows to return,
+             from 1 to 1000. Default: 100."}
             },"required":["file"],"additionalProperties":false}
             """.ReplaceLineEndings("");
 
@@ -36,8 +38,8 @@ internal sealed class TableQuery(ToolFolders files) : IBuiltinTool
     public LocalTool Local { get; } =
         new(
             "table-query",
-            "Answers questions about tables: runs a read-only SQL query over a CSV or SQLite file on this machine. "
-                + "Call it without sql first to see tables and columns.",
+            "Answers questions about tables by running a read-only SQL query on a CSV or SQLite file on this machine. "
+                + "Call it without sql first to list the tables and columns.",
             ["table-query", "sql", "csv", "sqlite", "data-analysis"],
             ReadsFiles: true
         );
@@ -50,14 +52,14 @@ internal sealed class TableQuery(ToolFolders files) : IBuiltinTool
         var (path, refusal) = open.Find(parameters.TextOf("file") ?? "");
         if (path is null || !File.Exists(path))
         {
-            var why = refusal?.Message ?? "That is a folder; name a file in it.";
+            var why = refusal?.Message ?? "The path is a folder. Specify a file.";
             return ToolRun.Failure(ErrorCodes.InvalidParams, why + open.Suggest(Extensions));
         }
 
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(LongestQuery);
 
-        // SQLite has no asynchronous calls.
+        // SQLite has no asynchronous API.
         return await Task.Run(() => Run(path, parameters, timeout.Token, cancellationToken), CancellationToken.None).ConfigureAwait(false);
     }
 
@@ -81,19 +83,19 @@ internal sealed class TableQuery(ToolFolders files) : IBuiltinTool
                 return ToolRun.Failure(
                     ErrorCodes.InvalidParams,
                     denied
-                        ? "Only SELECT is allowed: the file is never changed, and no other is opened."
-                        : $"{e.Message} There is: {string.Join("; ", table.Tables)}"
+                        ? "Only SELECT is allowed. Queries cannot modify the file or open other files."
+                        : $"{e.Message} Available tables: {string.Join("; ", table.Tables)}"
                 );
             }
         }
         catch (Exception e) when (timeout.IsCancellationRequested && e is SqliteException or OperationCanceledException)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return ToolRun.Failure(ErrorCodes.Timeout, $"The query took longer than {LongestQuery.TotalSeconds} seconds; narrow it down with WHERE.");
+            return ToolRun.Failure(ErrorCodes.Timeout, $"The query timed out after {LongestQuery.TotalSeconds} seconds. Narrow it with a WHERE clause.");
         }
         catch (Exception e) when (e is SqliteException or IOException or InvalidDataException or UnauthorizedAccessException or CsvHelper.CsvFormatException)
         {
-            return ToolRun.Failure(ErrorCodes.ToolFailed, $"The file can't be read as a table: {e.Message}");
+            return ToolRun.Failure(ErrorCodes.ToolFailed, $"Could not read the file as a table: {e.Message}");
         }
     }
 
@@ -115,7 +117,7 @@ internal sealed class TableQuery(ToolFolders files) : IBuiltinTool
             text.AppendJoin(" | ", row.Select(v => Convert.ToString(v, CultureInfo.InvariantCulture)?.ReplaceLineEndings(" ") ?? "")).Append('\n');
         }
 
-        var more = isCut ? $"There are more than {rows.Count} rows; let SQL count, group or filter them." : null;
+        var more = isCut ? $"Truncated: the result has more than {rows.Count} rows. Count, group or filter the rows in SQL." : null;
         return ToolRun.Success($"{text}{(more is null ? "" : $"\n[{more}]")}", JsonSerializer.Serialize(new { columns, rows })) with { LeftOut = more };
     }
 
@@ -125,7 +127,7 @@ internal sealed class TableQuery(ToolFolders files) : IBuiltinTool
             DBNull => null,
             byte[] bytes => $"[{bytes.Length} bytes]",
             string text => CutText.ToLength(text, MaxCell),
-            // JSON has no infinity.
+            // JSON cannot represent infinity.
             double number when !double.IsFinite(number) => number.ToString(CultureInfo.InvariantCulture),
             var value => value,
         };

@@ -6,17 +6,17 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>
-/// Cuts a streamed body into tokens: the data of server-sent events (WHATWG HTML, "Server-sent events"), or lines. Reads no
-/// further than the token that was asked for needs, so whoever takes slowly holds the endpoint back.
+/// Splits a streamed HTTP body into tokens, which are either lines or the data of server-sent events (WHATWG HTML, "Server-sent events"). Reads only as far as
+/// the next token, so a slow consumer applies backpressure to the endpoint.
 /// </summary>
-/// <param name="body">The body; belongs to the caller.</param>
-/// <param name="events">Whether it is an event stream.</param>
+/// <param name="body">The response body. The caller retains ownership.</param>
+/// <param name="events">Whether the body is an event stream.</param>
 internal sealed class TokenReader(Stream body, bool events)
 {
-    /// <summary>Longest line and longest token, in bytes.</summary>
+    /// <summary>The maximum size of a line or token, in bytes.</summary>
     public const int MaxToken = 64 * 1024;
 
-    /// <summary>Most bytes of a body.</summary>
+    /// <summary>The maximum size of a body, in bytes.</summary>
     public const long MaxBody = 64L * 1024 * 1024;
 
     private const string Done = "[DONE]";
@@ -26,7 +26,7 @@ internal sealed class TokenReader(Stream body, bool events)
     private bool _ended;
     private long _read;
 
-    /// <summary>The next token, or null at the end. After an error there are no more.</summary>
+    /// <summary>Reads the next token, or returns null at the end of the stream. An error token is always the last token.</summary>
     public async ValueTask<ToolToken?> ReadAsync(CancellationToken cancellationToken)
     {
         while (!_ended)
@@ -39,7 +39,7 @@ internal sealed class TokenReader(Stream body, bool events)
             catch (Exception e) when (e is IOException or HttpRequestException or InvalidDataException)
             {
                 _ended = true;
-                return new ToolToken("", $"{ErrorCodes.ToolFailed}: The endpoint's stream broke: {e.Message}");
+                return new ToolToken("", $"{ErrorCodes.ToolFailed}: The endpoint's stream failed: {e.Message}");
             }
 
             _ended = line is null;
@@ -48,7 +48,7 @@ internal sealed class TokenReader(Stream body, bool events)
                 return line is null ? null : new ToolToken(line);
             }
 
-            // An event that the end of the body cuts off is dropped, as the standard says.
+            // An incomplete event at the end of the body is discarded, as the standard requires.
             if (line is { Length: 0 } && _hasData)
             {
                 var data = _data.ToString();
@@ -61,14 +61,14 @@ internal sealed class TokenReader(Stream body, bool events)
             if (line is not null && !Append(line))
             {
                 _ended = true;
-                return new ToolToken("", $"{ErrorCodes.TooLarge}: The endpoint sent an event of more than {MaxToken} characters.");
+                return new ToolToken("", $"{ErrorCodes.TooLarge}: The endpoint sent an event that exceeds {MaxToken} characters.");
             }
         }
 
         return null;
     }
 
-    /// <summary>Takes a line of an event; false when the event is over the limit.</summary>
+    /// <summary>Appends a line to the current event. Returns false if the event exceeds the size limit.</summary>
     private bool Append(string line)
     {
         if (!line.StartsWith("data", StringComparison.Ordinal) || (line.Length > 4 && line[4] != ':'))
@@ -98,7 +98,7 @@ internal sealed class TokenReader(Stream body, bool events)
                 _read += line.Length + 1;
                 var text = Encoding.UTF8.GetString(line.Length > MaxToken ? throw TooLong() : line).TrimEnd('\r');
                 _pipe.AdvanceTo(buffer.GetPosition(1, end));
-                return _read <= MaxBody ? text : throw new InvalidDataException($"it has more than {MaxBody} bytes.");
+                return _read <= MaxBody ? text : throw new InvalidDataException($"the body exceeds {MaxBody} bytes.");
             }
 
             if (buffer.Length > MaxToken)
@@ -117,5 +117,5 @@ internal sealed class TokenReader(Stream body, bool events)
         }
     }
 
-    private static InvalidDataException TooLong() => new($"a line has more than {MaxToken} bytes.");
+    private static InvalidDataException TooLong() => new($"a line exceeds {MaxToken} bytes.");
 }

@@ -5,19 +5,17 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>
-/// The folders whose files tools may read. Hidden files, links and the peer's own data stay closed, wherever they are.
-/// </summary>
-/// <param name="folders">Full paths.</param>
-/// <param name="dataDirectory">Of the peer: it holds keys.</param>
+/// <summary>The folders from which tools may read files. Hidden files, links and the peer's data directory are always blocked.</summary>
+/// <param name="folders">The full paths of the allowed folders.</param>
+/// <param name="dataDirectory">The peer's data directory, which contains private keys.</param>
 internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDirectory)
 {
     private const int MaxListed = 20;
 
-    // As many as Linux follows in one path.
+    // The same limit that Linux applies to symbolic links in one path.
     private const int MaxLinks = 40;
 
-    // What others wrote, in great numbers.
+    // Skipped because it holds large amounts of third-party code.
     private const string Packages = "node_modules";
 
     private static readonly EnumerationOptions Walk = new()
@@ -29,31 +27,31 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     };
 
     /// <summary>
-    /// The folders that a tool runs with: the "folder" of a tool that is registered for others, else those of the peer's own agents. A registered
-    /// tool without a folder reads no file.
+    /// Returns the folders that a tool may read. A registered tool gets its configured "folder", or no access if it has none. A local-only tool without that
+    /// setting gets the folders allowed for this peer's agents.
     /// </summary>
     public ToolFolders Of(JsonElement configuration) =>
         configuration.TextOf("folder") is { } folder ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory)
         : configuration.FlagOf(IsLocal) ? this
         : new ToolFolders([], dataDirectory);
 
-    /// <summary>The setting of tools that only the peer's own agents have.</summary>
+    /// <summary>The name of the setting that marks a tool as available only to this peer's agents.</summary>
     public const string IsLocal = "local";
 
-    /// <summary>The setting of those whose calls are not shared, because they read files.</summary>
+    /// <summary>The name of the setting that marks a tool's calls as private because the tool reads files.</summary>
     public const string IsPrivate = "private";
 
-    /// <summary>What is said when no file may be read.</summary>
-    public const string Closed = "This tool may read no file. Start the peer in the folder that has the files, or with --tool-folder DIR.";
+    /// <summary>The error message for a tool that has no allowed folder.</summary>
+    public const string Closed = "This tool has no access to any folder. Start the peer in the folder that contains the files, or pass --tool-folder DIR.";
 
-    /// <summary>Whether any file may be read.</summary>
+    /// <summary>Whether at least one folder is allowed.</summary>
     public bool IsOpen => folders.Count > 0;
 
-    /// <summary>The first folder; null when there is none.</summary>
+    /// <summary>The first allowed folder, or null if there is none.</summary>
     public string? First => folders.Count > 0 ? folders[0] : null;
 
-    /// <summary>The full path of a file or a folder that is there and may be read, or why there is none.</summary>
-    /// <param name="path">A full path, or one that begins in one of the folders.</param>
+    /// <summary>Resolves a path to an existing file or folder that tools may read. Returns the full path or a refusal.</summary>
+    /// <param name="path">An absolute path, or a path relative to one of the allowed folders.</param>
     public (string? Path, Refusal? Refusal) Find(string path)
     {
         if (!IsOpen)
@@ -64,23 +62,23 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
         var candidates = folders.Select(folder => (Folder: folder, Full: Path.GetFullPath(path, folder))).Where(c => IsInside(c.Folder, c.Full)).ToList();
         if (candidates.Count == 0)
         {
-            return Refused($"'{path}' is outside of the folders that tools may read: {string.Join(", ", folders)}. --tool-folder DIR adds one.");
+            return Refused($"'{path}' is outside the folders that tools may read: {string.Join(", ", folders)}. Add a folder with --tool-folder DIR.");
         }
 
         var there = candidates.Find(c => Path.Exists(c.Full));
-        return there.Full is null ? Refused($"There is no '{path}' in {string.Join(", ", folders)}.")
-            : IsClosed(there.Folder, there.Full) ? Refused($"'{path}' is hidden, a link, or the peer's own data, which tools do not read.")
+        return there.Full is null ? Refused($"'{path}' was not found in {string.Join(", ", folders)}.")
+            : IsClosed(there.Folder, there.Full) ? Refused($"Access to '{path}' is denied. Tools cannot read hidden files, links or the peer's data directory.")
             : (there.Full, null);
     }
 
-    /// <summary>Whether a path is below one of the folders, open or closed.</summary>
+    /// <summary>Returns whether a path is inside an allowed folder, even if the path itself is blocked.</summary>
     public bool Contains(string path) => folders.Any(folder => IsInside(folder, path));
 
-    /// <summary>A path as an answer names it: beginning in the folder that it is in.</summary>
+    /// <summary>Returns a path relative to the allowed folder that contains it, for use in results.</summary>
     public string NameOf(string path) =>
         folders.FirstOrDefault(folder => IsInside(folder, path)) is { } folder ? Path.GetRelativePath(folder, path).Replace('\\', '/') : path;
 
-    /// <summary>The full paths of the files below an open folder, without installed packages.</summary>
+    /// <summary>Enumerates the full paths of the files under an allowed folder, skipping installed packages.</summary>
     public IEnumerable<string> FilesIn(string folder) =>
         IsOwnData(folder)
             ? []
@@ -90,7 +88,7 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
                 ShouldRecursePredicate = (ref entry) => entry.FileName is not Packages && !IsOwnData(entry.ToFullPath()),
             };
 
-    /// <summary>A sentence that names some files that a tool could read; empty when there are none.</summary>
+    /// <summary>Returns a sentence that lists some readable files with the given extensions, or an empty string if there are none.</summary>
     public string Suggest(IReadOnlySet<string> extensions)
     {
         var files = folders
@@ -101,7 +99,7 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
             .Take(MaxListed)
             .Select(NameOf)
             .ToList();
-        return files.Count == 0 ? "" : $" There are: {string.Join(", ", files)}.";
+        return files.Count == 0 ? "" : $" Available files: {string.Join(", ", files)}.";
     }
 
     private bool IsClosed(string folder, string path)
@@ -122,7 +120,7 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
         return false;
     }
 
-    // The data directory or a folder may have been named by way of a link.
+    // Resolve links first, because the data directory or a folder may have been specified through a link.
     private bool IsOwnData(string path) => IsInside(WithoutLinks(Path.GetFullPath(dataDirectory)), WithoutLinks(path));
 
     private static string WithoutLinks(string path, int links = 0)

@@ -6,29 +6,31 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
-/// <summary>What a run gave, bounded.</summary>
-/// <param name="Ok">Whether the tool did what was asked.</param>
-/// <param name="Content">Text for a model or a person.</param>
-/// <param name="Structured">JSON, when the tool gives some.</param>
-/// <param name="Error">A code and a sentence when it failed.</param>
+/// <summary>The size-limited result of a tool run.</summary>
+/// <param name="Ok">Whether the tool succeeded.</param>
+/// <param name="Content">The result as text for a model or a person.</param>
+/// <param name="Structured">The structured result as JSON text, or null if the tool returned none.</param>
+/// <param name="Error">The error code and message, or null if the tool succeeded.</param>
 internal sealed record ToolRun(bool Ok, string Content, string? Structured, string? Error)
 {
-    /// <summary>Most content blocks.</summary>
+    /// <summary>The maximum number of content blocks in a result.</summary>
     public const int MaxBlocks = 1000;
 
     private const int MaxSentence = 2000;
     private const int MaxNamed = 5;
 
-    /// <summary>The result as content blocks; empty when <see cref="Content"/> is all of it.</summary>
+    /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
 
-    /// <summary>What the result had and this one has not, in a sentence; null when it is whole.</summary>
+    /// <summary>A sentence that describes the omitted parts of the result, or null if the result is complete.</summary>
     public string? LeftOut { get; init; }
 
-    /// <summary>A success. What is over the limits is left out, by name; when nothing else was there it is a failure.</summary>
-    /// <param name="content">Text for a model or a person.</param>
-    /// <param name="structured">JSON text.</param>
-    /// <param name="blocks">The result as content blocks, when the text is not all of it.</param>
+    /// <summary>
+    /// Creates a successful result. Parts that exceed the limits are omitted and listed in a note. If nothing remains, the result is a failure instead.
+    /// </summary>
+    /// <param name="content">The result as text for a model or a person.</param>
+    /// <param name="structured">The structured result as JSON text.</param>
+    /// <param name="blocks">The result as content blocks, if the text is not the complete result.</param>
     public static ToolRun Success(string content, string? structured = null, IReadOnlyList<ContentBlock>? blocks = null)
     {
         var run = Bounded(new ToolRun(true, content, structured, null) { Blocks = blocks ?? [] });
@@ -42,11 +44,11 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
             : run;
     }
 
-    /// <summary>A failure, with what the tool gave nevertheless.</summary>
+    /// <summary>Creates a failed result, including any output that the tool produced.</summary>
     public static ToolRun Failure(string code, string message, string content = "", string? structured = null, IReadOnlyList<ContentBlock>? blocks = null) =>
         Bounded(new ToolRun(false, content, structured, $"{code}: {CutText.ToLength(message, MaxSentence)}") { Blocks = blocks ?? [] });
 
-    /// <summary>What another peer says that a run gave, as far as it can be read.</summary>
+    /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
     public static ToolRun Of(ToolOutcome outcome)
     {
         var structured = outcome.Structured.Length > 0 ? OutsideJson.Clean(outcome.Structured) : null;
@@ -65,12 +67,12 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
             LeftOut =
                 outcome.LeftOut.Length > 0 ? CutText.ToLength(outcome.LeftOut, MaxSentence)
                 : isWhole ? null
-                : "The provider sent parts of the result that can't be read.",
+                : "Parts of the provider's result could not be parsed.",
         };
     }
 
-    /// <summary>As it is told to another process.</summary>
-    /// <param name="duration">How long it took.</param>
+    /// <summary>Converts the result to its wire format.</summary>
+    /// <param name="duration">The duration of the run.</param>
     public ToolOutcome ToOutcome(TimeSpan duration) =>
         new()
         {
@@ -98,7 +100,8 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
             leftOut.Add($"the text after the first {content.Length} of {run.Content.Length} characters");
         }
 
-        // Pictures and files first: some servers repeat them in the structured result. Texts last: they are in the content too.
+        // Keep images and files first, because some servers repeat them in the structured result. Keep text blocks last, because the content already has their
+        // text.
         var isText = run.Blocks.ToLookup(ContentBlocks.IsPlainText);
         var files = isText[false].Take(MaxBlocks).Where(b => Fits(b.CalculateSize())).ToList();
         var structured = run.Structured is { } json && Fits(Encoding.UTF8.GetByteCount(json)) ? json : null;
@@ -106,7 +109,7 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
         var carried = files.Concat(texts).ToHashSet<object>(ReferenceEqualityComparer.Instance);
         if (carried.Count == run.Blocks.Count || !isText[false].Any())
         {
-            // Texts alone need no blocks.
+            // A text-only result does not need blocks.
             run = run with { Blocks = carried.Count == run.Blocks.Count ? run.Blocks : [] };
         }
         else
@@ -115,7 +118,7 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
             run = run with { Blocks = [.. run.Blocks.Where(carried.Contains)] };
         }
 
-        // A text that is all there stays as it is without the structured result: it may be the same JSON.
+        // Do not append a note to the text if only the structured result is dropped. The text may be the same JSON.
         var note = leftOut.Count > 0;
         if (structured != run.Structured)
         {
@@ -128,7 +131,7 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
         }
 
         var names = string.Join("; ", leftOut.Take(MaxNamed)) + (leftOut.Count > MaxNamed ? $"; {leftOut.Count - MaxNamed} more" : "");
-        var sentence = $"A result has at most {ToolLimits.ResultBytes} bytes and {MaxBlocks} blocks; left out: {names}. Ask the tool for less at a time.";
+        var sentence = $"The result exceeds the limit of {ToolLimits.ResultBytes} bytes or {MaxBlocks} blocks. Omitted: {names}. Request less data per call.";
         return run with { Content = note ? $"{content}\n[{sentence}]" : content, Structured = structured, LeftOut = sentence };
 
         bool Fits(int bytes)

@@ -6,11 +6,11 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Runners;
 
 /// <summary>
-/// Built-in <c>web-research</c>: searches, reads the best pages, and gives the passages that speak of the query, each with its source. No key is
-/// needed.
+/// The built-in <c>web-research</c> tool. Searches the web, reads the top pages, and returns the passages that match the query with their sources. No API key
+/// is required.
 /// </summary>
-/// <param name="pages">Reads pages, those of private networks only when they are at the search that the operator chose.</param>
-/// <param name="search">The operator's search; null: <see cref="Wikipedia"/>.</param>
+/// <param name="pages">The page fetcher. Private addresses are allowed only on the search server that the operator configured.</param>
+/// <param name="search">The search endpoint that the operator configured, or null to use <see cref="Wikipedia"/>.</param>
 internal sealed class WebResearch(FetchPage pages, Uri? search) : IBuiltinTool
 {
     private const int DefaultPages = 4;
@@ -23,8 +23,10 @@ internal sealed class WebResearch(FetchPage pages, Uri? search) : IBuiltinTool
     public string InputSchema { get; } =
         """
             {"type":"object","properties":{
-            "query":{"type":"string","minLength":1,"maxLength":400,"description":"What you want to know, in words."},
-            "pages":{"type":"integer","minimum":1,"maximum":8,"default":4,"description":"Most pages to read."}
+            "query":{"type":"string","minLength":1,"maxLength":400,"description":"The question or search terms, as plain text
+             of up to 400 characters."},
+            "pages":{"type":"integer","minimum":1,"maximum":8,"default":4,"description":"Maximum number of result pages to read,
+             from 1 to 8. Default: 4."}
             },"required":["query"],"additionalProperties":false}
             """.ReplaceLineEndings("");
 
@@ -33,7 +35,7 @@ internal sealed class WebResearch(FetchPage pages, Uri? search) : IBuiltinTool
     public LocalTool Local { get; } =
         new(
             "web-research",
-            "Finds information on the internet: searches the web for a question, and answers with passages of the best sources, each cited.",
+            "Finds information on the internet. Searches the web for a question and answers with passages from the best sources, each cited.",
             ["web-research", "research", "search", "web"]
         );
 
@@ -45,13 +47,13 @@ internal sealed class WebResearch(FetchPage pages, Uri? search) : IBuiltinTool
         var words = DocumentText.Words(query);
         if (words.Count == 0)
         {
-            return ToolRun.Failure(ErrorCodes.InvalidParams, "The query holds no word; give letters or digits to look for.");
+            return ToolRun.Failure(ErrorCodes.InvalidParams, "The query contains no words. Include at least one letter or digit.");
         }
 
         var most = parameters.NumberOf("pages", DefaultPages, MaxPages);
         var (hits, failure) = await SearchAsync(query, most, cancellationToken).ConfigureAwait(false);
 
-        // Wikipedia wants all words on a page, which a question seldom has.
+        // Wikipedia requires every word to be on the page, which rarely holds for a question. Retry with OR.
         if (hits is [] && words.Count > 1)
         {
             (hits, failure) = await SearchAsync(string.Join(" OR ", words), most, cancellationToken).ConfigureAwait(false);
@@ -66,7 +68,7 @@ internal sealed class WebResearch(FetchPage pages, Uri? search) : IBuiltinTool
         var sources = hits.Zip(read, (hit, page) => Source.Of(hit, page.Page?.Page, words)).Where(source => source.Passages.Count > 0).ToList();
         return sources.Count > 0 || hits.Count == 0
             ? Show(query, sources)
-            : ToolRun.Failure(ErrorCodes.ToolFailed, $"{hits.Count} pages were found, and none could be read. {read[0].Refusal?.Message}");
+            : ToolRun.Failure(ErrorCodes.ToolFailed, $"The search found {hits.Count} pages, but none could be read. {read[0].Refusal?.Message}");
     }
 
     private static ToolRun Show(string query, List<Source> sources)
@@ -77,7 +79,7 @@ internal sealed class WebResearch(FetchPage pages, Uri? search) : IBuiltinTool
             text.Append($"## {source.Hit.Title}\n\n").AppendJoin("\n\n", source.Passages.Select(passage => $"{passage} [{number}]")).Append("\n\n");
         }
 
-        text.Append(sources.Count == 0 ? "Nothing was found; try fewer or other words." : "Sources:\n");
+        text.Append(sources.Count == 0 ? "No results were found. Try fewer or different words." : "Sources:\n");
         text.AppendJoin('\n', sources.Select((source, i) => $"[{i + 1}] {source.Hit.Title}: {source.Hit.Url}"));
         var structured = new
         {
@@ -103,7 +105,8 @@ internal sealed class WebResearch(FetchPage pages, Uri? search) : IBuiltinTool
                 null,
                 ToolRun.Failure(
                     ErrorCodes.ToolFailed,
-                    $"The search at {endpoint.Host} gave no answer. {refusal!.Message} Is this machine online? --search-url names another search."
+                    $"The search request to {endpoint.Host} failed. "
+                        + $"{refusal!.Message} Check that this machine is online, or choose another search endpoint with --search-url."
                 )
             );
         }
@@ -114,14 +117,14 @@ internal sealed class WebResearch(FetchPage pages, Uri? search) : IBuiltinTool
         }
         catch (Exception e) when (e is JsonException or InvalidDataException)
         {
-            return (null, ToolRun.Failure(ErrorCodes.ToolFailed, $"{endpoint} does not answer as a search that is known here does: {e.Message}"));
+            return (null, ToolRun.Failure(ErrorCodes.ToolFailed, $"{endpoint} did not return a supported search response: {e.Message}"));
         }
     }
 
     private bool IsOfSearch(Uri page) =>
         search is not null && Uri.Compare(page, search, UriComponents.SchemeAndServer, UriFormat.Unescaped, StringComparison.OrdinalIgnoreCase) == 0;
 
-    /// <summary>What a page says of a query.</summary>
+    /// <summary>A search hit with the passages that match the query.</summary>
     private sealed record Source(SearchHit Hit, IReadOnlyList<string> Passages)
     {
         public static Source Of(SearchHit hit, ReadablePage? page, IReadOnlyList<string> words)

@@ -1,13 +1,13 @@
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>An HTTP request for a tool, as far as selling it goes.</summary>
+/// <summary>The parts of an HTTP request that are needed to sell a tool call.</summary>
 /// <param name="Tool">The tool's name.</param>
-/// <param name="Query">The query with its <c>?</c>; empty when there is none.</param>
-/// <param name="Parameters">The tool's parameters, JSON text; empty for none.</param>
-/// <param name="Body">The body as it came, to which MPP credentials are bound.</param>
-/// <param name="Authorization">Values of <c>Authorization</c>.</param>
-/// <param name="PaymentSignature">Values of x402's <c>PAYMENT-SIGNATURE</c>.</param>
-/// <param name="IdempotencyKeys">Values of <c>Idempotency-Key</c>.</param>
+/// <param name="Query">The query string including its leading <c>?</c>, or empty if there is none.</param>
+/// <param name="Parameters">The tool's parameters as JSON text, or empty if there are none.</param>
+/// <param name="Body">The raw request body, to which MPP credentials are bound.</param>
+/// <param name="Authorization">The values of the <c>Authorization</c> header.</param>
+/// <param name="PaymentSignature">The values of the x402 <c>PAYMENT-SIGNATURE</c> header.</param>
+/// <param name="IdempotencyKeys">The values of the <c>Idempotency-Key</c> header.</param>
 public sealed record SaleRequest(
     string Tool,
     string Query,
@@ -18,29 +18,31 @@ public sealed record SaleRequest(
     IReadOnlyList<string> IdempotencyKeys
 )
 {
-    /// <summary>Values of <c>X-PAYMENT</c>, which x402 pays with in its version 1.</summary>
+    /// <summary>The values of the <c>X-PAYMENT</c> header, which carries payments in x402 version 1.</summary>
     public IReadOnlyList<string> XPayment { get; init; } = [];
 
-    /// <summary>The query's names and values, in their order, when they are the parameters; null when the body is.</summary>
+    /// <summary>The query's names and values in their original order, or null if the tool's parameters are in the body.</summary>
     public IReadOnlyList<KeyValuePair<string, IReadOnlyList<string>>>? QueryParameters { get; init; }
 
-    /// <summary>Values of <c>Payment-Session</c>: the channel that the client wants to pay over.</summary>
+    /// <summary>The values of the <c>Payment-Session</c> header, which names the channel that the client wants to pay from.</summary>
     public IReadOnlyList<string> PaymentSession { get; init; } = [];
 
-    /// <summary>A POST without a body.</summary>
+    /// <summary>Whether the request is a POST without a body.</summary>
     public bool IsBarePost { get; init; }
 }
 
-/// <summary>What it is answered with.</summary>
-/// <param name="Status">HTTP status.</param>
-/// <param name="Headers">Headers; a name may come more than once.</param>
-/// <param name="ContentType">Of the body.</param>
-/// <param name="Body">The body.</param>
+/// <summary>The HTTP response to a request for a priced tool.</summary>
+/// <param name="Status">The HTTP status code.</param>
+/// <param name="Headers">The response headers. A name can occur more than once.</param>
+/// <param name="ContentType">The content type of the body.</param>
+/// <param name="Body">The response body.</param>
 public sealed record SaleResponse(int Status, IReadOnlyList<(string Name, string Value)> Headers, string ContentType, ReadOnlyMemory<byte> Body)
 {
-    /// <summary>Instead of the body: text that is sent piece by piece, as it comes. It must be read to its end or cancelled.</summary>
+    /// <summary>
+    /// The text chunks to stream instead of the body, or null if the response is not streamed. The consumer must read the stream to its end or cancel it.
+    /// </summary>
     public IAsyncEnumerable<string>? Stream { get; init; }
 
-    /// <summary>To be disposed of when the body has left, or can't.</summary>
+    /// <summary>The response's share of the response budget. Dispose it after the body has been sent or sending has failed.</summary>
     public IDisposable? Underway { get; init; }
 }

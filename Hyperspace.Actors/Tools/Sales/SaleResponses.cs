@@ -12,13 +12,13 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>HTTP answers of <see cref="ToolSeller"/>.</summary>
+/// <summary>Creates the HTTP responses of <see cref="ToolSeller"/>.</summary>
 internal static class SaleResponses
 {
     private const string Json = "application/json";
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>A failure that has nothing to do with payment (RFC 9457, type about:blank).</summary>
+    /// <summary>Creates a problem response for a failure unrelated to payment (RFC 9457, type about:blank).</summary>
     public static SaleResponse Problem(int status, string title, string detail, TimeSpan? retryAfter = null, string? code = null)
     {
         var json = new JsonObject
@@ -43,7 +43,7 @@ internal static class SaleResponses
         );
     }
 
-    /// <summary>Payment is asked for, by every wire at once.</summary>
+    /// <summary>Creates a payment-required response with challenges for all supported payment protocols.</summary>
     public static SaleResponse PaymentRequired(PaymentProblem problem, ChargeChallenge challenge)
     {
         var body = problem.ToJson();
@@ -51,11 +51,11 @@ internal static class SaleResponses
         return PaymentRequired(problem.Status, body, [.. Challenges(challenge.Mpp), (X402Headers.Required, challenge.X402.ToHeader())]);
     }
 
-    /// <summary>Payment is asked for by MPP alone.</summary>
+    /// <summary>Creates a payment-required response with MPP challenges only.</summary>
     public static SaleResponse PaymentRequired(PaymentProblem problem, IReadOnlyList<string> challenges) =>
         PaymentRequired(problem.Status, problem.ToJson(), Challenges(challenges));
 
-    /// <summary>A refusal of the tool, before money was asked for.</summary>
+    /// <summary>Converts a refusal to a problem response with the matching status code and no payment challenge.</summary>
     public static SaleResponse Refused(Refusal refusal) =>
         refusal.Code switch
         {
@@ -68,8 +68,8 @@ internal static class SaleResponses
         };
 
     /// <summary>
-    /// The body of a result: <c>{ok, content, structured, blocks, truncated, leftOut, error, durationMs}</c> as <c>tool.invoke</c> has
-    /// them, and <c>charged</c>; the same outcome gives the same bytes.
+    /// Serializes a result body. The body has the <c>tool.invoke</c> fields <c>{ok, content, structured, blocks, truncated, leftOut, error, durationMs}</c>,
+    /// plus <c>charged</c>. The same outcome always produces the same bytes.
     /// </summary>
     public static byte[] BodyOf(ToolOutcome outcome) =>
         Bytes(
@@ -87,10 +87,13 @@ internal static class SaleResponses
             }
         );
 
-    /// <summary>What identifies a body, 64 hex digits.</summary>
+    /// <summary>Returns the SHA-256 hash of a body as 64 hex digits.</summary>
     public static string HashOf(byte[] body) => Convert.ToHexStringLower(SHA256.HashData(body));
 
-    /// <summary>A result that was paid for, with the receipt of the wire that paid. The payment's nonce is what both sides find it by on chain.</summary>
+    /// <summary>
+    /// Creates the response for a paid result, with the receipt header of the payment protocol that was used. Both sides use the payment's nonce to find the
+    /// payment on chain.
+    /// </summary>
     public static SaleResponse Served(byte[] body, VerifiedCharge charge, string paymentId, DateTimeOffset now)
     {
         var authorization = charge.Authorization;
@@ -105,11 +108,11 @@ internal static class SaleResponses
         return new SaleResponse(200, [("Cache-Control", "private"), receipt], Json, body);
     }
 
-    /// <summary>The tool failed, and nothing was charged.</summary>
+    /// <summary>Creates the response for a call that failed and was not charged.</summary>
     public static SaleResponse NotCharged(byte[] body, ToolOutcome outcome, VerifiedCharge charge) =>
         new(outcome.Error.StartsWith(ErrorCodes.Timeout, StringComparison.Ordinal) ? 504 : 502, [NoStore, GivenBack(charge)], Json, body);
 
-    /// <summary>Says that a payment was given back for good. MPP has no receipt that could, so its payers get x402's, too.</summary>
+    /// <summary>Creates the header that confirms a final refund. MPP has no such receipt, so MPP payers also get the x402 header.</summary>
     public static (string, string) GivenBack(VerifiedCharge charge)
     {
         var authorization = charge.Authorization;

@@ -18,8 +18,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Serves tools that stream to HTTP clients that pay by the token: vouchers of a channel in an escrow, tokens as server-sent
-/// events. The stream stands still when the voucher runs short, says so, and goes on when another comes by POST to the same URL.
+/// Serves streaming tools to HTTP clients that pay per token with vouchers from an escrow channel. Tokens are sent as server-sent events. When the voucher is
+/// exhausted, the stream pauses and requests another, then resumes after the client posts it to the same URL.
 /// </summary>
 internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IReadOnlyActorRegistry registry, TimeProvider time)
 {
@@ -27,7 +27,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
     private const int SuggestedTokens = 1000;
     private int _running;
 
-    /// <summary>True when streams in this tool's currency can be paid for.</summary>
+    /// <summary>Returns whether streams can be paid for in the tool's currency.</summary>
     public bool Takes(ToolDefinition definition) => desk.Takes(definition.Price.Currency);
 
     public async Task<SaleResponse> ServeAsync(RegisteredTool tool, SaleRequest request, CancellationToken cancellationToken)
@@ -49,9 +49,9 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
                     route,
                     given.Count == 0
                         ? PaymentProblem.Required(
-                            $"'{route.Path}' streams tokens at {definition.Price} per {definition.PerTokens}; answer one of the challenges."
+                            $"'{route.Path}' streams tokens at {definition.Price} per {definition.PerTokens}. Respond to one of the payment challenges."
                         )
-                        : PaymentProblem.Malformed("A request has one credential.")
+                        : PaymentProblem.Malformed("The request must contain exactly one payment credential.")
                 );
         }
 
@@ -61,7 +61,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
             return Ask(route, problem!);
         }
 
-        // A POST without a body carries a voucher for a stream that runs, and asks for nothing else.
+        // A POST without a body only delivers a voucher for a running stream.
         var isContent = credential.Action is SessionAction.Open or SessionAction.Voucher && !request.IsBarePost;
         if (
             isContent
@@ -79,7 +79,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         {
             PayeeChannelView view when view.Deposit.Currency != definition.Price.Currency => Ask(
                 route,
-                PaymentProblem.NotVerified("The channel holds another currency than the tool's price.")
+                PaymentProblem.NotVerified("The channel's currency differs from the currency of the tool's price.")
             ),
             PayeeChannelView view when isContent => Stream(tool, request.Parameters, credential, view, cancellationToken),
             PayeeChannelView view => Receipt(credential, view),
@@ -90,13 +90,13 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
             VoucherRefused refused => Ask(route, PaymentProblem.NotVerified(refused.Message)),
             Refusal { Code: ErrorCodes.ChannelNotFound or ErrorCodes.ChannelRefused } refused => Ask(route, PaymentProblem.NotVerified(refused.Message)),
             Refusal refused => SaleResponses.Refused(refused),
-            var other => throw new InvalidOperationException($"A payee's channel does not answer with {other.GetType().Name}."),
+            var other => throw new InvalidOperationException($"Unexpected reply from the payee channel: {other.GetType().Name}."),
         };
     }
 
     private SaleResponse Ask(SessionRoute route, PaymentProblem problem) => SaleResponses.PaymentRequired(problem, desk.Ask(route));
 
-    /// <summary>Opens the channel as the chain has it, and does what the credential wants; the channel as it stands then, or why not.</summary>
+    /// <summary>Opens the channel from its on-chain state and applies the credential's action. Returns the updated channel or a refusal.</summary>
     private async Task<object> ApplyAsync(SessionCredential credential)
     {
         var opened = await AskAsync(new PayeeChannelCommands.OpenOnChain(credential.ChannelId, credential.ChainId, credential.Profile.Domain))
@@ -106,10 +106,10 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
             return opened;
         }
 
-        // Who names itself by a peer id pays over rpc; nobody who saw its vouchers spends its balance here.
+        // A payer with a peer id pays over RPC. Reject its channel here, so that a third party that has seen its vouchers cannot spend its balance.
         if (!view.PayerPeerId.Value.StartsWith(OnChainPayer, StringComparison.Ordinal))
         {
-            return new Refusal(ErrorCodes.ChannelRefused, "This channel is paid over between peers; open another one for HTTP.");
+            return new Refusal(ErrorCodes.ChannelRefused, "This channel is reserved for payments between peers. Open a separate channel for HTTP.");
         }
 
         var done = await AskAsync(
@@ -146,7 +146,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         if (Volatile.Read(ref _running) >= ToolLimits.Streams)
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.RateLimited, $"This peer serves {ToolLimits.Streams} streams already; try again when some have ended.")
+                new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ToolLimits.Streams} streams. Try again later.")
             );
         }
 
@@ -200,7 +200,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
                         error = $"{stopped.Refusal.Code}: {stopped.Refusal.Message}";
                         break;
                     default:
-                        throw new InvalidOperationException("A stream without an allowance of its own has three kinds of events.");
+                        throw new InvalidOperationException("Unexpected event type in a metered stream without an allowance.");
                 }
             }
         }
@@ -220,7 +220,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         yield return StreamEvents.Receipt(StreamEvents.ReceiptOf(credential, accepted, spent, tokens, time.GetUtcNow()));
     }
 
-    // Not cancelled with the request: a voucher that may have been journalled must be answered for.
+    // Ignores the request's cancellation: the voucher may already be persisted, so its outcome must be awaited.
     private async Task<object> AskAsync(IPayeeChannelMessage message)
     {
         try
@@ -229,7 +229,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, "The channel did not answer in time; send the same credential again.");
+            return new Refusal(ErrorCodes.Timeout, "The payment channel did not respond in time. Retry with the same credential.");
         }
     }
 }

@@ -17,13 +17,13 @@ internal sealed partial class ToolSeller
     private const int MaxTries = 60;
     private static readonly TimeSpan PauseBetweenTries = TimeSpan.FromSeconds(5);
 
-    /// <summary>Marks a failed outcome as given back, or says why it is charged.</summary>
+    /// <summary>Marks a failed call as refunded. If the payer has reached the refund limit, appends the reason for the charge to the error instead.</summary>
     private async Task<ToolOutcome> GiveBackAsync(CallKey call, string fingerprint, ToolOutcome failed)
     {
         var charged = failed.Clone();
         charged.Error +=
-            $" The price was not given back: {ChannelLimits.RefundsPerWindow} failed calls of yours were given back today, and what you paid for "
-            + "served ones does not cover more.";
+            $" The payment was not refunded: you have reached the limit of {ChannelLimits.RefundsPerWindow} refunds per day, and your payments for "
+                + $"successful calls do not cover more.";
         var ended = new ChargeCommands.Failed(new PayerKey(call.Caller), call.RequestId, failed.Error, 200, SaleResponses.HashOf(SaleResponses.BodyOf(charged)))
         {
             Outcome = OutcomeCache.ToKeep(call, fingerprint, charged),
@@ -37,7 +37,7 @@ internal sealed partial class ToolSeller
         return failed;
     }
 
-    /// <summary>Has it journalled how a run ended, for as long as a journal may be out of order: what is not known to be served is given back.</summary>
+    /// <summary>Persists the outcome of a run, retrying long enough to outlast a journal outage. A charge that is not recorded as served is refunded.</summary>
     private async Task EndAsync(IChargeMessage ended)
     {
         for (var tries = 0; tries < MaxTries && await AskAsync(ended).ConfigureAwait(false) is null or Refusal; tries++)

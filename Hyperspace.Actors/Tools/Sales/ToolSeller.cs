@@ -16,8 +16,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Serves priced tools for one payment each, by MPP or x402. Everything that can refuse a request without running it is asked
-/// before money is taken; what was paid for is run once it is journalled, once, and to its end.
+/// Serves priced tools over HTTP for one MPP or x402 payment per call. All checks that can refuse a request run before the payment is accepted. A paid call
+/// starts after its payment is persisted, runs only once, and runs to completion.
 /// </summary>
 internal sealed partial class ToolSeller(
     ToolCalls calls,
@@ -32,7 +32,7 @@ internal sealed partial class ToolSeller(
     TimeProvider time
 )
 {
-    /// <summary>Where tools are sold.</summary>
+    /// <summary>The URL path prefix under which tools are sold.</summary>
     public const string Prefix = "/pay/";
 
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
@@ -49,7 +49,7 @@ internal sealed partial class ToolSeller(
             return SaleResponses.Refused(
                 new Refusal(
                     ErrorCodes.PaymentPending,
-                    "What this payment was answered with cannot be read just now; send the same credential again, do not sign another one."
+                    "The stored result for this payment is temporarily unavailable. Retry with the same credential. Do not sign a new one."
                 )
             );
         }
@@ -83,7 +83,7 @@ internal sealed partial class ToolSeller(
         var definition = tool.Definition;
         if (definition.Price.IsZero || !desk.Takes(definition.Price.Currency))
         {
-            return SaleResponses.Refused(new Refusal(ErrorCodes.ToolNotFound, $"'{definition.Name}' is not sold here; call it over a session of a peer."));
+            return SaleResponses.Refused(new Refusal(ErrorCodes.ToolNotFound, $"'{definition.Name}' is not sold over HTTP. Call it from a peer session."));
         }
 
         if (
@@ -92,7 +92,7 @@ internal sealed partial class ToolSeller(
         )
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.InvalidParams, $"Idempotency-Key is given at most once: 1 to {ChargeState.MaxIdempotencyKey} visible ASCII characters.")
+                new Refusal(ErrorCodes.InvalidParams, $"Invalid Idempotency-Key: expected a single header with 1 to {ChargeState.MaxIdempotencyKey} visible ASCII characters.")
             );
         }
 
@@ -107,7 +107,7 @@ internal sealed partial class ToolSeller(
         if (underway.IsFullFor(call.Caller))
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.RateLimited, "Large answers to earlier requests have not arrived yet; read them, then ask again. Nothing was charged.")
+                new Refusal(ErrorCodes.RateLimited, "Too many large responses are still in flight. Nothing was charged. Read the pending responses, then try again.")
             );
         }
 
@@ -125,7 +125,7 @@ internal sealed partial class ToolSeller(
         return await TakeAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
         {
             ChargeAccepted { WasGivenBack: true } when outcomes.Find(call, fingerprint).Outcome is null => Ask(
-                PaymentProblem.NotVerified("This payment was for a call that failed. It was given back and cannot be used again; answer a new challenge."),
+                PaymentProblem.NotVerified("This payment was refunded after a failed call and cannot be reused. Respond to a new payment challenge."),
                 SaleResponses.GivenBack(charge)
             ),
             ChargeAccepted accepted => await RunAsync(tool, request.Parameters, fingerprint, charge, accepted, cancellationToken).ConfigureAwait(false),
@@ -133,7 +133,7 @@ internal sealed partial class ToolSeller(
             Refusal { Code: ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount } refusal => Ask(PaymentProblem.NotVerified(refusal.Message)),
             Refusal { Code: ErrorCodes.Conflict } refusal when request.IdempotencyKeys.Count == 0 => Ask(PaymentProblem.NotVerified(refusal.Message)),
             Refusal refusal => SaleResponses.Refused(refusal),
-            var other => throw new InvalidOperationException($"Charges do not answer with {other.GetType().Name}."),
+            var other => throw new InvalidOperationException($"Unexpected reply from the charges actor: {other.GetType().Name}."),
         };
 
         async ValueTask<SaleResponse?> ObjectionAsync() =>
@@ -142,7 +142,7 @@ internal sealed partial class ToolSeller(
                 ? SaleResponses.Refused(unready with { Code = ErrorCodes.PeerUnreachable })
             : runs.IsFull
                 ? SaleResponses.Refused(
-                    new Refusal(ErrorCodes.PeerUnreachable, "This peer runs as many paid calls as it can; try again when some have ended. Nothing was charged.")
+                    new Refusal(ErrorCodes.PeerUnreachable, "This peer has reached its limit of concurrent paid calls. Nothing was charged. Try again later.")
                 )
             : null;
 
@@ -158,15 +158,15 @@ internal sealed partial class ToolSeller(
         var mpp = request.Authorization.Where(MppCredential.IsPayment).ToList();
         return (mpp, request.PaymentSignature, request.XPayment) switch
         {
-            ([], [], []) => (null, PaymentProblem.Required($"'{route.Path}' costs {route.Price}; answer one of the challenges.")),
+            ([], [], []) => (null, PaymentProblem.Required($"'{route.Path}' costs {route.Price}. Respond to one of the payment challenges.")),
             ([var credential], [], []) => desk.VerifyMpp(credential, route),
             ([], [var payment], []) => desk.VerifyX402(payment, route),
             ([], [], [var payment]) => desk.VerifyX402Version1(payment, route),
-            _ => (null, PaymentProblem.Malformed("A request is paid once: by one Authorization: Payment, one PAYMENT-SIGNATURE or one X-PAYMENT.")),
+            _ => (null, PaymentProblem.Malformed("The request contains more than one payment. Send exactly one Authorization: Payment, PAYMENT-SIGNATURE or X-PAYMENT header.")),
         };
     }
 
-    // Not cancelled with the request: a payment that may have been journalled must be answered for.
+    // Ignores the request's cancellation: the payment may already be persisted, so its outcome must be awaited.
     private async Task<object> TakeAsync(VerifiedCharge charge, string tool, string fingerprint, string? idempotencyKey)
     {
         var authorization = charge.Authorization;
@@ -174,7 +174,7 @@ internal sealed partial class ToolSeller(
         {
             var held = await funds.OfAsync(authorization.ChainId, authorization.Value.Currency, authorization.From).ConfigureAwait(false);
 
-            // The chain shows what x402 sends, but not the challenge that an MPP credential answers.
+            // An x402 payment is fully visible on chain, but the challenge in an MPP credential is not.
             var accept = new ChargeCommands.Accept(authorization.PayerKey, authorization, fingerprint, idempotencyKey, held)
             {
                 IsSecret = charge.Wire == PaymentWire.Mpp,
@@ -184,13 +184,13 @@ internal sealed partial class ToolSeller(
         }
         catch (IOException)
         {
-            return new Refusal(ErrorCodes.PeerUnreachable, "The chain cannot be asked now whether the payment is covered; try again. Nothing was charged.");
+            return new Refusal(ErrorCodes.PeerUnreachable, "Could not check the payer's balance because the chain is unreachable. Nothing was charged. Try again.");
         }
         catch (AskTimeoutException)
         {
             return new Refusal(
                 ErrorCodes.PaymentPending,
-                "It is not known yet whether the payment counts; send the same credential again, do not sign another one."
+                "The payment's outcome is not known yet. Retry with the same credential. Do not sign a new one."
             );
         }
     }
@@ -209,7 +209,7 @@ internal sealed partial class ToolSeller(
         if (outcome is null && (accepted.WasServed || accepted.WasGivenBack))
         {
             return SaleResponses.Refused(
-                new Refusal(ErrorCodes.AlreadyServed, "This request was paid and served before, and its result is no longer kept; it was not charged again.")
+                new Refusal(ErrorCodes.AlreadyServed, "This request was already paid for and served, but its result is no longer stored. You were not charged again.")
             );
         }
 
@@ -243,7 +243,7 @@ internal sealed partial class ToolSeller(
                 cancellationToken
             )
             .ConfigureAwait(false)
-            ?? throw new InvalidOperationException("A payment cannot be for two requests.");
+            ?? throw new InvalidOperationException("The same payment was used for two different requests.");
         body ??= SaleResponses.BodyOf(outcome);
         var answer = outcome.Refund.IsEmpty
             ? SaleResponses.Served(body, charge, call.RequestId, time.GetUtcNow())
@@ -251,7 +251,7 @@ internal sealed partial class ToolSeller(
         return answer with { Underway = underway.Count(call.Caller, body.Length) };
     }
 
-    /// <summary>Runs the tool for as long as its payment can be settled afterwards.</summary>
+    /// <summary>Runs the tool and cancels it early enough to settle the payment before its authorization expires.</summary>
     private async Task<ToolOutcome> RunWithinAsync(
         RegisteredTool tool,
         string parameters,
@@ -276,8 +276,8 @@ internal sealed partial class ToolSeller(
             {
                 Ok = false,
                 Error =
-                    $"{ErrorCodes.Timeout}: The tool did not end "
-                    + $"{(limit.IsCancellationRequested ? $"within {ToolLimits.RunTime.TotalMinutes:0} minutes" : "before its payment ran out")}.",
+                    $"{ErrorCodes.Timeout}: The tool did not finish "
+                        + $"{(limit.IsCancellationRequested ? $"within {ToolLimits.RunTime.TotalMinutes:0} minutes" : "before its payment expired")}.",
             };
         }
     }

@@ -5,8 +5,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Schemas;
 
 /// <summary>
-/// One form for all schemas that say the same in another order: of an object's members, and of lists whose order means nothing. Servers
-/// that keep these in hash maps write them in another order after each start.
+/// Canonicalizes JSON schemas by sorting object properties and unordered lists, so that equivalent schemas compare equal. Servers that store schemas in hash
+/// maps emit a different order after each restart.
 /// </summary>
 internal static class CanonicalSchema
 {
@@ -24,7 +24,7 @@ internal static class CanonicalSchema
 
     private static readonly string[] Data = ["const", "default", "examples"];
 
-    /// <summary>The canonical form; null for text that can't be read (a member twice, too deep).</summary>
+    /// <summary>Returns the canonical form of a schema, or null if the JSON is invalid, has duplicate properties or is nested too deeply.</summary>
     public static JsonNode? Of(string schema)
     {
         try
@@ -37,7 +37,7 @@ internal static class CanonicalSchema
         }
     }
 
-    /// <summary>The canonical form as text; text that can't be read is its own.</summary>
+    /// <summary>Returns the canonical form of a schema as JSON text. Input that cannot be parsed is returned unchanged.</summary>
     public static string TextOf(string schema) => Of(schema)?.ToJsonString() ?? schema;
 
     private static JsonNode? OfSchema(JsonNode? node) =>

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
-/// <summary>The formats of JSON Schema that are enforced; unknown ones always fit.</summary>
+/// <summary>Validates strings against JSON Schema formats. Unknown formats accept any value.</summary>
 internal static class Formats
 {
     public static bool Fits(string format, string value) =>

@@ -6,9 +6,9 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
-/// <summary>One way in which a value breaks a schema.</summary>
-/// <param name="Path">JSON pointer to the value; empty for the whole.</param>
-/// <param name="Reason">What is wrong with it.</param>
+/// <summary>A schema validation error.</summary>
+/// <param name="Path">The JSON pointer to the invalid value, or empty for the root.</param>
+/// <param name="Reason">The description of the violation.</param>
 public sealed record SchemaError(string Path, string Reason)
 {
     /// <inheritdoc/>
@@ -16,16 +16,15 @@ public sealed record SchemaError(string Path, string Reason)
 }
 
 /// <summary>
-/// A JSON Schema (draft-07 and 2020-12 validation vocabularies) that was checked once and validates many values; safe for
-/// concurrent use. Only local <c>$ref</c>s are followed: nothing is ever fetched. What can't be read of it is left to the tool's server.
-/// See docs/decisions/ADR-0003-json-schema.md.
+/// A compiled, reusable JSON Schema that supports the draft-07 and 2020-12 validation vocabularies. Only local <c>$ref</c>s are resolved, and nothing is
+/// fetched. Unsupported parts are left for the tool's server to validate. This type is thread-safe. See docs/decisions/ADR-0003-json-schema.md.
 /// </summary>
 public sealed class JsonSchema
 {
-    /// <summary>Largest schema, in UTF-8 bytes.</summary>
+    /// <summary>The maximum size of a schema, in UTF-8 bytes.</summary>
     public const int MaxBytes = 64 * 1024;
 
-    /// <summary>Most errors that are told.</summary>
+    /// <summary>The maximum number of errors that a validation reports.</summary>
     public const int MaxErrors = 16;
 
     internal const int MaxDepth = 64;
@@ -45,16 +44,16 @@ public sealed class JsonSchema
 
     internal IReadOnlyDictionary<string, Regex?> Patterns => _patterns;
 
-    /// <summary>A sentence for each <c>$ref</c> and pattern that can't be read here, and is not enforced.</summary>
+    /// <summary>One message for each unresolvable <c>$ref</c> and each unsupported pattern. These rules are not enforced.</summary>
     public IReadOnlyCollection<string> Open => _open;
 
-    /// <summary>Reads a schema; false with a sentence when it is no schema or too large.</summary>
+    /// <summary>Compiles a schema. Returns false and an error message if the schema is invalid or too large.</summary>
     public static bool TryCompile(string json, [NotNullWhen(true)] out JsonSchema? schema, out string error)
     {
         schema = null;
         if (Encoding.UTF8.GetByteCount(json) > MaxBytes)
         {
-            error = $"A schema has at most {MaxBytes} bytes.";
+            error = $"The schema exceeds {MaxBytes} bytes.";
             return false;
         }
 
@@ -70,12 +69,12 @@ public sealed class JsonSchema
         }
         catch (Exception e) when (e is JsonException or FormatException)
         {
-            error = "The schema is not usable: " + e.Message;
+            error = "The schema could not be compiled: " + e.Message;
             return false;
         }
     }
 
-    /// <summary>How <paramref name="value"/> breaks the schema; empty when it doesn't.</summary>
+    /// <summary>Validates <paramref name="value"/> against the schema. Returns the errors, or an empty list if the value is valid.</summary>
     public IReadOnlyList<SchemaError> Validate(JsonElement value) => new SchemaEvaluation(this).Run(_root, value);
 
     private void CollectAnchors(JsonElement node, bool isRoot = false)
@@ -103,7 +102,7 @@ public sealed class JsonSchema
         }
     }
 
-    // Walks sub-schemas only: what stands under enum, const, default and examples is data, not schema.
+    // Visits subschemas only. The values of enum, const, default and examples are data.
     private void Compile(JsonElement node, string at)
     {
         if (node.ValueKind is JsonValueKind.True or JsonValueKind.False)
@@ -113,7 +112,7 @@ public sealed class JsonSchema
 
         if (node.ValueKind != JsonValueKind.Object)
         {
-            throw new FormatException($"{(at.Length == 0 ? "It" : $"'{at}'")} must be an object or a boolean.");
+            throw new FormatException($"{(at.Length == 0 ? "The root" : $"'{at}'")} must be an object or a boolean.");
         }
 
         foreach (var keyword in node.EnumerateObject())
@@ -195,7 +194,7 @@ public sealed class JsonSchema
 
         if (TargetOf(reference) is not { } target)
         {
-            _open.Add($"The '$ref' to '{reference}' finds nothing in the schema; only references into it are followed, so put the definition under $defs.");
+            _open.Add($"Cannot resolve '$ref' to '{reference}'. Only references within the schema are supported. Move the definition under $defs.");
             return;
         }
 
@@ -203,7 +202,7 @@ public sealed class JsonSchema
         Compile(target, reference);
     }
 
-    // Inside a part with an $id of its own, references mean other things.
+    // A nested $id changes how references resolve, which is not supported.
     private JsonElement? TargetOf(string reference)
     {
         if (_hasScopes || !reference.StartsWith('#'))
@@ -253,11 +252,11 @@ public sealed class JsonSchema
         catch (ArgumentException e)
         {
             _patterns[pattern] = null;
-            _open.Add($"The pattern '{pattern}' is no regular expression that .NET reads: {e.Message}");
+            _open.Add($"The pattern '{pattern}' is not a valid .NET regular expression: {e.Message}");
         }
     }
 
-    // The linear-time engine knows no look-around or back-references; patterns that use them run under a time limit.
+    // The linear-time engine does not support lookarounds or backreferences. Patterns that use them fall back to backtracking with a short timeout.
     private static Regex LinearOrTimed(string pattern)
     {
         try

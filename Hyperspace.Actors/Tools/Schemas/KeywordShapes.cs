@@ -3,15 +3,15 @@ using System.Text.Json;
 namespace Hyperspace.Actors.Tools.Schemas;
 
 /// <summary>
-/// What the values of keywords without sub-schemas must look like (JSON Schema 2020-12 Validation, sections 6 to 9, and what draft-04
-/// had instead: boolean <c>required</c> and <c>exclusiveMinimum</c>). Unknown keywords are annotations and may hold anything.
+/// Validates the values of schema keywords that have no subschemas (JSON Schema 2020-12 Validation, sections 6 to 9). Also accepts the legacy boolean forms of
+/// <c>required</c> and <c>exclusiveMinimum</c> (draft-04). Unknown keywords are annotations and can have any value.
 /// </summary>
 internal static class KeywordShapes
 {
     private static readonly string[] Types = ["array", "boolean", "integer", "null", "number", "object", "string"];
 
-    /// <summary>Checks one keyword.</summary>
-    /// <exception cref="FormatException">Its value has the wrong shape; the message names <paramref name="path"/>.</exception>
+    /// <summary>Validates the value of one keyword.</summary>
+    /// <exception cref="FormatException">The keyword's value is invalid. The message includes <paramref name="path"/>.</exception>
     public static void Check(JsonProperty keyword, string path)
     {
         var value = keyword.Value;
@@ -35,7 +35,7 @@ internal static class KeywordShapes
 
                 break;
             case "minLength" or "maxLength" or "minItems" or "maxItems" or "minContains" or "maxContains" or "minProperties" or "maxProperties":
-                Require(NumberOf(value) is >= 0 and var count && Math.Floor(count) == count, path, "a whole number that is not negative");
+                Require(NumberOf(value) is >= 0 and var count && Math.Floor(count) == count, path, "a non-negative integer");
                 break;
             case "exclusiveMinimum" or "exclusiveMaximum" when value.ValueKind is JsonValueKind.True or JsonValueKind.False:
                 break;
@@ -43,7 +43,7 @@ internal static class KeywordShapes
                 Require(NumberOf(value) is not null, path, "a number");
                 break;
             case "multipleOf":
-                Require(NumberOf(value) > 0, path, "a number above zero");
+                Require(NumberOf(value) > 0, path, "a number greater than zero");
                 break;
             case "uniqueItems":
                 Require(value.ValueKind is JsonValueKind.True or JsonValueKind.False, path, "true or false");
@@ -59,23 +59,23 @@ internal static class KeywordShapes
         }
     }
 
-    /// <summary>Checks a list of properties' names.</summary>
-    /// <exception cref="FormatException">It is none.</exception>
+    /// <summary>Validates that a value is an array of property names.</summary>
+    /// <exception cref="FormatException">The value is not an array of strings.</exception>
     public static void CheckNames(JsonElement value, string path) =>
         Require(
             value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(name => name.ValueKind == JsonValueKind.String),
             path,
-            "an array of names"
+            "an array of property names"
         );
 
     private static void CheckType(JsonElement value, string path)
     {
         var names = value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().ToList() : [value];
-        Require(names.Count > 0 && names.TrueForAll(name => name.ValueKind == JsonValueKind.String), path, "a type's name or an array of them");
+        Require(names.Count > 0 && names.TrueForAll(name => name.ValueKind == JsonValueKind.String), path, "a type name or an array of type names");
         if (names.ConvertAll(name => name.GetString()!).Find(name => !Types.Contains(name)) is { } unknown)
         {
             throw new FormatException(
-                $"'{path}' names the type '{(unknown.Length <= 80 ? unknown : unknown[..80] + "…")}', which is none of {string.Join(", ", Types)}."
+                $"Invalid type '{(unknown.Length <= 80 ? unknown : unknown[..80] + "…")}' at '{path}': expected one of {string.Join(", ", Types)}."
             );
         }
     }

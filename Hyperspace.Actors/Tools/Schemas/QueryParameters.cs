@@ -5,16 +5,16 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Schemas;
 
 /// <summary>
-/// Parameters out of a URL's query, where all is text: a number or a truth value where the tool's schema wants one, a list where it wants
-/// that. Text that is none stays text, so that checking the parameters says in words what is wrong.
+/// Converts a URL's query string to tool parameters. Values become numbers, booleans or arrays where the tool's schema requires them. A value that cannot be
+/// converted stays a string, so that schema validation reports a clear error.
 /// </summary>
 internal static class QueryParameters
 {
     private const int MaxDepth = 16;
 
-    /// <summary>A JSON object; of a name that is given twice and takes one value, the last.</summary>
-    /// <param name="schema">The tool's; null: all stays text.</param>
-    /// <param name="query">Names and their values.</param>
+    /// <summary>Converts query parameters to a JSON object. If a single-valued parameter is repeated, the last value wins.</summary>
+    /// <param name="schema">The tool's schema, or null to keep all values as strings.</param>
+    /// <param name="query">The query's names and values.</param>
     public static string ToJson(JsonSchema? schema, IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> query)
     {
         var parameters = new JsonObject();
@@ -78,7 +78,7 @@ internal static class QueryParameters
             _ => "string",
         };
 
-    /// <summary>What a schema says of a member, itself or through its parts.</summary>
+    /// <summary>Returns the schemas that apply to a property, including those reached through references and combinators.</summary>
     private static IEnumerable<JsonElement> Members(JsonSchema schema, JsonElement node, string name, int depth)
     {
         if (node.ValueKind != JsonValueKind.Object)

@@ -6,19 +6,22 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
-/// <summary>Compiles each schema once and validates parameters by it; bounded, safe for concurrent use.</summary>
+/// <summary>A bounded, thread-safe cache of compiled schemas that validates tool parameters.</summary>
 internal sealed class SchemaCache
 {
     private const int Capacity = 1024;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, JsonSchema?> _compiled = new(StringComparer.Ordinal);
 
-    /// <summary>Null when <paramref name="parameters"/> is a JSON object that fits <paramref name="schema"/> (an empty schema takes any object).</summary>
+    /// <summary>
+    /// Validates that <paramref name="parameters"/> is a JSON object that matches <paramref name="schema"/>. An empty schema accepts any object. Returns a
+    /// refusal, or null if the parameters are valid.
+    /// </summary>
     public Refusal? Check(string schema, string parameters)
     {
         if (parameters.Length > ToolLimits.ParameterCharacters)
         {
-            return new Refusal(ErrorCodes.TooLarge, $"The parameters have {parameters.Length} characters; at most {ToolLimits.ParameterCharacters} are taken.");
+            return new Refusal(ErrorCodes.TooLarge, $"The parameters are {parameters.Length} characters long; the maximum is {ToolLimits.ParameterCharacters}.");
         }
 
         try
@@ -26,7 +29,7 @@ internal sealed class SchemaCache
             using var document = StrictJson.Parse(parameters.Length == 0 ? "{}" : parameters, new JsonDocumentOptions { MaxDepth = JsonSchema.MaxDepth });
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
-                return new Refusal(ErrorCodes.InvalidParams, "The tool's parameters are a JSON object.");
+                return new Refusal(ErrorCodes.InvalidParams, "The tool's parameters must be a JSON object.");
             }
 
             if (schema.Length == 0)
@@ -38,28 +41,28 @@ internal sealed class SchemaCache
             {
                 return new Refusal(
                     ErrorCodes.InvalidParams,
-                    "The tool's schema can't be used, so its parameters can't be checked; ask its provider to register it again."
+                    "The parameters cannot be validated because the tool's schema is invalid. Ask the provider to register the tool again."
                 );
             }
 
             var errors = compiled.Validate(document.RootElement);
             return errors.Count == 0
                 ? null
-                : new Refusal(ErrorCodes.InvalidParams, "The parameters don't fit the tool's schema: " + string.Join("; ", errors) + ".");
+                : new Refusal(ErrorCodes.InvalidParams, "The parameters do not match the tool's schema: " + string.Join("; ", errors) + ".");
         }
         catch (JsonException e)
         {
-            return new Refusal(ErrorCodes.InvalidParams, "The tool's parameters are no JSON: " + e.Message);
+            return new Refusal(ErrorCodes.InvalidParams, "The tool's parameters are not valid JSON: " + e.Message);
         }
     }
 
-    /// <summary>The parameters that a URL's query gives to a tool with this schema, as a JSON object; <see cref="Check"/> them.</summary>
+    /// <summary>Converts a URL's query to a JSON object of parameters for a tool with the given schema. Validate the result with <see cref="Check"/>.</summary>
     public string Read(string schema, IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> query) =>
         QueryParameters.ToJson(schema.Length == 0 ? null : Compiled(schema), query);
 
     private JsonSchema? Compiled(string schema)
     {
-        // Long schemas of other peers are kept by hash, so that a key costs no more than its schema's tree.
+        // Key long schemas from other peers by hash, so that a key never uses more memory than its compiled schema.
         var key = schema.Length <= 128 ? schema : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(schema)));
         lock (_gate)
         {

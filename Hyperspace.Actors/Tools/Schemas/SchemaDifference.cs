@@ -4,16 +4,19 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
-/// <summary>Where two texts or schemas differ, for a person who has to approve it.</summary>
+/// <summary>Describes the differences between two strings or schemas for a person who must approve the change.</summary>
 internal static class SchemaDifference
 {
     private const int MaxText = 120;
     private const int Context = 20;
 
-    /// <summary>Each difference of two schemas as <c>/pointer: before → after</c>, bounded.</summary>
+    /// <summary>Returns each difference between two schemas as <c>/pointer: before → after</c>. Long values are truncated.</summary>
     public static IEnumerable<string> Between(string before, string after) => Between(CanonicalSchema.Of(before), CanonicalSchema.Of(after), "");
 
-    /// <summary>Both texts from shortly before where they part, cut, and with characters that can't be seen as their numbers.</summary>
+    /// <summary>
+    /// Formats excerpts of two strings, starting shortly before their first difference. Long excerpts are truncated, and invisible characters are escaped as
+    /// code points.
+    /// </summary>
     public static string Change(string? before, string? after)
     {
         var from = Math.Max(0, (before ?? "").AsSpan().CommonPrefixLength(after) - Context);

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
-/// <summary>Objects and arrays: how many members they have, which ones, and what each has to fit.</summary>
+/// <summary>Validates the keywords that apply to objects and arrays.</summary>
 internal sealed partial class SchemaEvaluation
 {
     private void CheckObject(JsonElement node, JsonProperty keyword, JsonElement value, string path, List<SchemaError> errors)
@@ -60,10 +60,10 @@ internal sealed partial class SchemaEvaluation
 
                 break;
             case "minProperties" when value.GetPropertyCount() < Limit(rule):
-                errors.Add(new SchemaError(path, $"needs at least {rule} properties"));
+                errors.Add(new SchemaError(path, $"must have at least {rule} properties"));
                 break;
             case "maxProperties" when value.GetPropertyCount() > Limit(rule):
-                errors.Add(new SchemaError(path, $"has more than {rule} properties"));
+                errors.Add(new SchemaError(path, $"must have at most {rule} properties"));
                 break;
             case "dependentRequired" or "dependentSchemas" or "dependencies" when rule.ValueKind == JsonValueKind.Object:
                 foreach (var dependency in rule.EnumerateObject().Where(d => value.TryGetProperty(d.Name, out _)))
@@ -87,7 +87,7 @@ internal sealed partial class SchemaEvaluation
 
         foreach (var name in dependency.Value.EnumerateArray().Where(n => n.ValueKind == JsonValueKind.String && !value.TryGetProperty(n.GetString()!, out _)))
         {
-            errors.Add(new SchemaError(Child(path, name.GetString()!), $"is missing; '{dependency.Name}' needs it"));
+            errors.Add(new SchemaError(Child(path, name.GetString()!), $"is required when '{dependency.Name}' is present"));
         }
     }
 
@@ -112,13 +112,13 @@ internal sealed partial class SchemaEvaluation
                 CheckFrom(tuple.GetArrayLength(), rule, value, path, errors);
                 break;
             case "minItems" when count < Limit(rule):
-                errors.Add(new SchemaError(path, $"needs at least {rule} items"));
+                errors.Add(new SchemaError(path, $"must have at least {rule} items"));
                 break;
             case "maxItems" when count > Limit(rule):
-                errors.Add(new SchemaError(path, $"has more than {rule} items"));
+                errors.Add(new SchemaError(path, $"must have at most {rule} items"));
                 break;
             case "uniqueItems" when rule.ValueKind == JsonValueKind.True && HasDuplicates(value):
-                errors.Add(new SchemaError(path, "has the same item twice"));
+                errors.Add(new SchemaError(path, "must not contain duplicate items"));
                 break;
             case "contains":
                 var fits = value.EnumerateArray().Select(item => FitOf(rule, item, path)).ToList();
@@ -126,7 +126,7 @@ internal sealed partial class SchemaEvaluation
                 var least = node.TryGetProperty("minContains", out var min) ? Limit(min) : 1;
                 if (found + fits.Count(f => f == Fit.Open) < least || (node.TryGetProperty("maxContains", out var max) && found > Limit(max)))
                 {
-                    errors.Add(new SchemaError(path, $"holds {found} items of the kind that 'contains' asks for"));
+                    errors.Add(new SchemaError(path, $"has {found} items that match 'contains', which is outside the allowed range"));
                 }
 
                 break;

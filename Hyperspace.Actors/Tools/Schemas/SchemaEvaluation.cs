@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Tools.Schemas;
 
 /// <summary>
-/// One validation: walks schema and value together, counts its steps, and gives up when a hostile schema would take too many. A keyword
-/// that can't be read is open: nothing is refused because of it, also where a schema must not fit.
+/// One validation of a value against a schema. The number of steps is limited to protect against malicious schemas. An unsupported keyword is indeterminate and
+/// never causes a rejection, even inside a negation.
 /// </summary>
 internal sealed partial class SchemaEvaluation(JsonSchema schema)
 {
@@ -52,7 +52,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
 
         if (++_steps > MaxSteps || _depth >= JsonSchema.MaxDepth * 2)
         {
-            errors.Add(new SchemaError(path, "is too deep or too long to validate"));
+            errors.Add(new SchemaError(path, "is too deeply nested or too large to validate"));
             return;
         }
 
@@ -127,12 +127,12 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 var matches = fits.Count(f => f == Fit.Yes);
                 if (matches > 1 || (matches == 0 && !fits.Contains(Fit.Open)))
                 {
-                    errors.Add(new SchemaError(path, $"must fit exactly one of {rule.GetArrayLength()} schemas, and fits {matches}"));
+                    errors.Add(new SchemaError(path, $"must match exactly one of {rule.GetArrayLength()} schemas, but matches {matches}"));
                 }
 
                 break;
             case "not" when FitOf(rule, value, path) == Fit.Yes:
-                errors.Add(new SchemaError(path, "fits a schema that it must not fit"));
+                errors.Add(new SchemaError(path, "must not match the schema in 'not'"));
                 break;
             case "if":
                 if (FitOf(rule, value, path) is not Fit.Open and var fit && node.TryGetProperty(fit == Fit.Yes ? "then" : "else", out var branch))
@@ -146,7 +146,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         }
     }
 
-    // When no alternative fits, the errors of the one that came closest say most.
+    // If no alternative matches, report the error of the closest alternative.
     private void CheckAnyOf(JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
     {
         List<SchemaError>? closest = null;
@@ -162,7 +162,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
             closest = closest is null || own.Count < closest.Count ? own : closest;
         }
 
-        errors.Add(new SchemaError(path, $"fits none of {rule.GetArrayLength()} alternatives{(closest is null ? "" : $" (closest: {closest[0]})")}"));
+        errors.Add(new SchemaError(path, $"matches none of {rule.GetArrayLength()} alternatives{(closest is null ? "" : $" (closest: {closest[0]})")}"));
     }
 
     private void CheckString(JsonProperty keyword, string value, string path, List<SchemaError> errors)
@@ -171,10 +171,10 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         switch (keyword.Name)
         {
             case "minLength" when value.EnumerateRunes().Count() < Limit(rule):
-                errors.Add(new SchemaError(path, $"needs at least {rule} characters"));
+                errors.Add(new SchemaError(path, $"must have at least {rule} characters"));
                 break;
             case "maxLength" when value.Length > Limit(rule) && value.EnumerateRunes().Count() > Limit(rule):
-                errors.Add(new SchemaError(path, $"has more than {rule} characters"));
+                errors.Add(new SchemaError(path, $"must have at most {rule} characters"));
                 break;
             case "pattern" when IsMatch(rule.GetString()!, value) == false:
                 errors.Add(new SchemaError(path, $"does not match the pattern {Cut(rule.GetString()!)}"));
@@ -238,7 +238,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
             var kind => kind.ToString().ToLowerInvariant(),
         };
 
-    // Null when it can't be told.
+    // Returns null if the result is indeterminate.
     private bool? IsMatch(string pattern, string value)
     {
         try
@@ -250,7 +250,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         }
         catch (RegexMatchTimeoutException)
         {
-            // Open, as a pattern that can't be read.
+            // Treat a timeout as indeterminate, like an unsupported pattern.
         }
 
         _open++;

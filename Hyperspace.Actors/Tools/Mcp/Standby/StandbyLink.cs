@@ -6,8 +6,8 @@ using Hyperspace.Actors.Tools.Mcp.Standby.Wire;
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
 /// <summary>
-/// A connection between two processes of a peer, as frames with a limit. Each side shows every other second that it is there; a connection on which nothing
-/// comes for <see cref="ToolLimits.StandbySilence"/> is over, as is one that breaks.
+/// A connection between two processes of a peer that carries size-limited frames. Each side sends a heartbeat every 2 seconds. The connection closes on an
+/// error, or if nothing arrives for <see cref="ToolLimits.StandbySilence"/>.
 /// </summary>
 internal sealed class StandbyLink : IAsyncDisposable
 {
@@ -21,17 +21,17 @@ internal sealed class StandbyLink : IAsyncDisposable
     private readonly Task _beating;
     private long _heardAt;
 
-    /// <summary>Owns the stream.</summary>
+    /// <summary>Creates a link that takes ownership of the stream.</summary>
     public StandbyLink(Stream stream, TimeProvider time)
     {
         (_stream, _time, _heardAt) = (stream, time, time.GetTimestamp());
         _beating = BeatAsync();
     }
 
-    /// <summary>Whether a frame is short enough.</summary>
+    /// <summary>Returns whether a frame is within the size limit.</summary>
     public static bool Fits(StandbyFrame frame) => frame.CalculateSize() <= ToolLimits.StandbyFrameBytes;
 
-    /// <summary>The next frame that says something; null when the connection is over, also since the other side sent what is none.</summary>
+    /// <summary>Reads the next frame, skipping heartbeats. Returns null if the connection has closed or the other side sent an invalid frame.</summary>
     public async Task<StandbyFrame?> ReadAsync()
     {
         var prefix = new byte[Prefix];
@@ -59,14 +59,14 @@ internal sealed class StandbyLink : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
-            // It broke, or what came is no message: whoever waits hears that it is over.
+            // The connection failed or the frame is malformed. Report the connection as closed.
         }
 
         await _over.CancelAsync().ConfigureAwait(false);
         return null;
     }
 
-    /// <summary>Sends a frame that fits. When that fails the connection is over, which <see cref="ReadAsync"/> says.</summary>
+    /// <summary>Sends a frame, which must be within the size limit. A failure closes the connection, and <see cref="ReadAsync"/> then returns null.</summary>
     public async Task SendAsync(StandbyFrame frame)
     {
         var bytes = new byte[Prefix + frame.CalculateSize()];
@@ -90,7 +90,7 @@ internal sealed class StandbyLink : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the connection.</summary>
+    /// <summary>Closes the connection.</summary>
     public void Close() => _over.Cancel();
 
     /// <inheritdoc/>
@@ -132,7 +132,7 @@ internal sealed class StandbyLink : IAsyncDisposable
                 }
                 else if (sending.IsCompleted)
                 {
-                    // Not waited for: the other side may read nothing any more.
+                    // Not awaited, because the other side may have stopped reading.
                     sending = SendAsync(Here);
                 }
             }

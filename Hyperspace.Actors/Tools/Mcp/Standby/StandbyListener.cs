@@ -13,14 +13,15 @@ using Hyperspace.Actors.Tools.Common;
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
 /// <summary>
-/// Where the process that runs a peer takes connections of those that stand by: one of each for tools, and those that agents made there to the peer's API.
+/// Accepts connections from followers on the leader. Each follower opens one connection for tool calls, and also forwards its agents' connections to the peer's
+/// API.
 /// </summary>
 internal sealed class StandbyListener(StandbyProcesses processes, ProcessStatus status, TimeProvider time, ILoggingAdapter log) : IAsyncDisposable
 {
     private ClusterListener? _listener;
 
-    /// <summary>Listens. The others read in the database where.</summary>
-    /// <exception cref="IOException">The address can't be used; says what to do.</exception>
+    /// <summary>Starts listening. Followers read the listener's address from the database.</summary>
+    /// <exception cref="IOException">The address cannot be bound. The message includes the remedy.</exception>
     public static StandbyListener Open(
         ClusterEndpoint endpoint,
         X509Certificate2 certificate,
@@ -41,13 +42,13 @@ internal sealed class StandbyListener(StandbyProcesses processes, ProcessStatus 
                 log
             );
             status.Address = string.Create(CultureInfo.InvariantCulture, $"{endpoint.Host}:{standby._listener.Port}");
-            log.Info("Processes that stand by connect to {0}: they run tools for this one, and agents there reach its API", status.Address);
+            log.Info("Listening on {0} for followers, which run tools and forward API connections", status.Address);
             return standby;
         }
         catch (SocketException e)
         {
             throw new IOException(
-                $"Processes that stand by can't be served at {endpoint.Host}:{endpoint.Port}: {e.Message}. Name another address with --cluster-listen.",
+                $"Could not listen for followers on {endpoint.Host}:{endpoint.Port}: {e.Message}. Specify another address with --cluster-listen.",
                 e
             );
         }
@@ -69,11 +70,11 @@ internal sealed class StandbyListener(StandbyProcesses processes, ProcessStatus 
         var process = new StandbyProcess(link, time);
         if (!processes.TryAdd(process))
         {
-            log.Warning("A process that stands by runs no tools, since {0} others do", ToolLimits.StandbyProcesses);
+            log.Warning("Standby worker rejected: the maximum of {0} workers is already connected", ToolLimits.StandbyProcesses);
             return;
         }
 
-        log.Info("A process that stands by runs tools, too: {0}", from);
+        log.Info("Standby worker connected: {0}", from);
         try
         {
             await process.ListenAsync().ConfigureAwait(false);
@@ -83,6 +84,6 @@ internal sealed class StandbyListener(StandbyProcesses processes, ProcessStatus 
             processes.Remove(process);
         }
 
-        log.Info("A process that stood by runs no tools any more: {0}", from);
+        log.Info("Standby worker disconnected: {0}", from);
     }
 }

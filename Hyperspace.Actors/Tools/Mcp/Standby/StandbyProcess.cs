@@ -5,7 +5,7 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
-/// <summary>A process that stands by and runs calls for this one, as long as its connection lasts.</summary>
+/// <summary>The leader's proxy for a follower that runs tool calls while it is connected.</summary>
 internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
 {
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(1);
@@ -14,15 +14,15 @@ internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
     private volatile bool _isOver;
     private ulong _last;
 
-    /// <summary>Whether it may be asked: it refused no call of this server a moment ago.</summary>
+    /// <summary>Returns whether the follower is eligible for a server's calls. A follower is skipped briefly after it refuses a call for that server.</summary>
     /// <param name="server">The server's key.</param>
     public bool Takes(string server) => !_refusals.TryGetValue(server, out var at) || time.GetElapsedTime(at) >= RefusalPause;
 
-    /// <summary>Has it run a call. Null: it did not, and another process may.</summary>
+    /// <summary>Runs a call on the follower. Returns null if the follower did not run the call, in which case another process can.</summary>
     /// <param name="server">The server's key.</param>
-    /// <param name="call">What to run.</param>
-    /// <param name="cancellationToken">Ends the call there, too.</param>
-    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    /// <param name="call">The call to run.</param>
+    /// <param name="cancellationToken">Cancels the call, including on the follower.</param>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public async Task<ToolRun?> RunAsync(string server, StandbyCall call, CancellationToken cancellationToken)
     {
         var frame = new StandbyFrame { Call = Interlocked.Increment(ref _last), Run = call };
@@ -47,7 +47,7 @@ internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
                 case null:
                     return ToolRun.Failure(
                         ErrorCodes.BridgeFailed,
-                        "The process of this peer that ran the MCP server's tool has ended, so whether the tool did its work is unknown."
+                        "The process that ran the MCP tool has exited, so it is unknown whether the tool completed."
                     );
                 case { PartCase: StandbyFrame.PartOneofCase.Outcome } done:
                     _refusals.TryRemove(server, out _);
@@ -68,7 +68,7 @@ internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
         }
     }
 
-    /// <summary>Takes its answers until the connection is over; then the calls that have none fail.</summary>
+    /// <summary>Reads the follower's responses until the connection closes, then fails all pending calls.</summary>
     public async Task ListenAsync()
     {
         while (await link.ReadAsync().ConfigureAwait(false) is { } frame)
@@ -86,7 +86,7 @@ internal sealed class StandbyProcess(StandbyLink link, TimeProvider time)
         }
     }
 
-    // Never before the call itself.
+    // The cancellation must not be sent before the call.
     private async Task CancelAsync(ulong call, Task sent)
     {
         await sent.ConfigureAwait(false);

@@ -4,18 +4,18 @@ using Hyperspace.Actors.Tools.Common;
 namespace Hyperspace.Actors.Tools.Mcp.Standby;
 
 /// <summary>
-/// Where the next call of an MCP server's tool runs: at the process that runs the fewest, of this one and those that stand by and are connected; for equal
-/// numbers here. Safe for concurrent use.
+/// Balances MCP tool calls across this process and its connected followers. Selects the process with the fewest running calls, and prefers this process on a
+/// tie. This type is thread-safe.
 /// </summary>
-/// <param name="status">Told how many run here.</param>
+/// <param name="status">Tracks the number of calls running in this process.</param>
 internal sealed class StandbyProcesses(ProcessStatus status)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<StandbyProcess, int> _running = [];
     private int _here;
 
-    /// <summary>Counts a call, until what this returns is disposed.</summary>
-    /// <param name="server">The key of its server, if that may run several times; null: it runs here.</param>
+    /// <summary>Selects a process for a call and counts the call until the returned object is disposed.</summary>
+    /// <param name="server">The server's key if the server can run in several processes, or null to run the call in this process.</param>
     public Place Take(string? server)
     {
         lock (_gate)
@@ -32,7 +32,7 @@ internal sealed class StandbyProcesses(ProcessStatus status)
         }
     }
 
-    /// <summary>A process is connected; false when there are as many as may be.</summary>
+    /// <summary>Adds a connected follower. Returns false if the maximum number of followers has been reached.</summary>
     public bool TryAdd(StandbyProcess process)
     {
         lock (_gate)
@@ -41,7 +41,7 @@ internal sealed class StandbyProcesses(ProcessStatus status)
         }
     }
 
-    /// <summary>It is connected no longer.</summary>
+    /// <summary>Removes a follower that has disconnected.</summary>
     public void Remove(StandbyProcess process)
     {
         lock (_gate)
@@ -63,13 +63,13 @@ internal sealed class StandbyProcesses(ProcessStatus status)
         }
     }
 
-    /// <summary>Where a call runs, and is counted.</summary>
+    /// <summary>The assignment of a call to the process that runs it.</summary>
     internal sealed class Place(StandbyProcesses all, StandbyProcess? process) : IDisposable
     {
-        /// <summary>The process that stands by; null: this one.</summary>
+        /// <summary>The follower that runs the call, or null if the call runs in this process.</summary>
         public StandbyProcess? Process { get; private set; } = process;
 
-        /// <summary>The process refused it, so it runs here.</summary>
+        /// <summary>Reassigns the call to this process after the follower refused it.</summary>
         public void ComeBack()
         {
             lock (all._gate)

@@ -6,11 +6,11 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
 /// <summary>
-/// Built-in <c>code-review</c>: runs the linters that this machine has on files, on a diff or on a pull request. It installs none, and runs no code of
-/// the project.
+/// The built-in <c>code-review</c> tool. Runs the installed linters on files, a diff or a pull request. The tool never installs a linter or executes the
+/// project's code.
 /// </summary>
-/// <param name="files">What may be read.</param>
-/// <param name="pages">Fetches pull requests.</param>
+/// <param name="files">The folders that the tool may read.</param>
+/// <param name="pages">The page fetcher that downloads pull requests.</param>
 internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinTool
 {
     private const int MaxFiles = 200;
@@ -24,11 +24,14 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
 
     public string InputSchema { get; } =
         """
-            {"type":"object","properties":{
-            "path":{"type":"string","minLength":1,"maxLength":1024,"description":"A file or a folder on this machine."},
-            "diff":{"type":"string","minLength":1,"maxLength":1000000,"description":"What git diff says: only its added lines are judged."},
-            "repo":{"type":"string","minLength":3,"maxLength":512,"description":"A public repository, as github.com/owner/name; goes with pr."},
-            "pr":{"type":"integer","minimum":1,"description":"Number of a pull request of repo."}
+            {"type":"object","description":"Pass one of: path, diff, or repo together with pr.","properties":{
+            "path":{"type":"string","minLength":1,"maxLength":1024,"description":"File or folder to review, as an absolute path or
+             relative to a folder that the tool may read. Takes precedence over diff and repo."},
+            "diff":{"type":"string","minLength":1,"maxLength":1000000,"description":"Unified diff to review, as printed by git diff.
+             Only added lines are reported. Takes precedence over repo."},
+            "repo":{"type":"string","minLength":3,"maxLength":512,"description":"Public repository in the form github.com/owner/name,
+             with or without https://. Requires pr."},
+            "pr":{"type":"integer","minimum":1,"description":"Number of the pull request to review. Requires repo."}
             },"additionalProperties":false}
             """.ReplaceLineEndings("");
 
@@ -37,8 +40,8 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
     public LocalTool Local { get; } =
         new(
             "code-review",
-            "Reviews code with the linters of this machine (shell, Python, JavaScript, YAML): a file or folder, a diff, or a pull request by repo "
-                + "and pr. Gives findings with file and line, and a score.",
+            "Reviews code with the linters installed on this machine (shell, Python, JavaScript, YAML). "
+                + "Accepts a file or folder (path), a diff, or a pull request (repo and pr). Returns findings with file and line, and a score from 0 to 1.",
             ["code-review", "review", "lint", "static-analysis"],
             ReadsFiles: true
         );
@@ -57,7 +60,7 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return ToolRun.Failure(ErrorCodes.Timeout, $"The review took longer than {LongestReview.TotalSeconds} seconds; review fewer files at a time.");
+            return ToolRun.Failure(ErrorCodes.Timeout, $"The review timed out after {LongestReview.TotalSeconds} seconds. Review fewer files at a time.");
         }
     }
 
@@ -81,12 +84,12 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
 
         if (parameters.TextOf("repo") is not { } repository || parameters.NumberOf("pr", 0, int.MaxValue) is not (> 0 and var number))
         {
-            return Failed("Say what to review: a path, a diff, or repo and pr.");
+            return Failed("Nothing to review. Pass path, diff, or both repo and pr.");
         }
 
         if (PullRequest.Of(repository, number) is not { } request)
         {
-            return Failed($"'{repository}' is no repository; name it as github.com/owner/name.");
+            return Failed($"Invalid repository '{repository}': expected github.com/owner/name.");
         }
 
         var (answer, refusal) = await pages.ReadAsync(request.Diff, allowPrivate, cancellationToken).ConfigureAwait(false);
@@ -96,7 +99,8 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
                 null,
                 ToolRun.Failure(
                     ErrorCodes.ToolFailed,
-                    $"{request.Diff} can't be read. {refusal!.Message} Is this machine online, and the repository public? Else give the change itself as diff."
+                    $"Could not fetch {request.Diff}. {refusal!.Message} Check that this machine is online and the repository is public, or pass the "
+                        + $"change as diff."
                 )
             );
         }
@@ -104,7 +108,7 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
         using var slots = new SemaphoreSlim(FetchesAtOnce);
         return await ChangedAsync(answer.Page.Text, async file =>
             {
-                // A checkout on this machine may have it, too.
+                // The host has no known URL for raw files, so try a local checkout.
                 if (request.FileAt(file.Path) is not { } url)
                 {
                     return await ReadChangedAsync(open, file, cancellationToken).ConfigureAwait(false);
@@ -136,7 +140,7 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
 
             if (chosen.Count == MaxFiles || new FileInfo(file).Length > MaxFileBytes)
             {
-                skipped.Add($"{open.NameOf(file)} (over the limit of {MaxFiles} files and {MaxFileBytes} bytes each)");
+                skipped.Add($"{open.NameOf(file)} (exceeds the limit of {MaxFiles} files or {MaxFileBytes} bytes per file)");
                 continue;
             }
 
@@ -150,13 +154,15 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
         return new Chosen(chosen, skipped);
     }
 
-    /// <summary>The files of a diff. A linter needs whole files: of those that were there before, the diff has only parts.</summary>
+    /// <summary>
+    /// Selects the files that a diff changes. Linters need complete files, and a diff has only parts of existing files, so those files are read separately.
+    /// </summary>
     private static async Task<(Chosen?, ToolRun?)> ChangedAsync(string diff, Func<ChangedFile, Task<string?>> readAsync)
     {
         var changed = UnifiedDiff.Read(diff);
         if (changed.Count == 0)
         {
-            return Failed("The diff adds no line; give what 'git diff' writes.");
+            return Failed("The diff contains no added lines. Pass the output of 'git diff'.");
         }
 
         var known = changed.Where(file => Known.Contains(Path.GetExtension(file.Path)) || Path.GetExtension(file.Path).Length == 0).Take(MaxFiles).ToList();
@@ -184,7 +190,7 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
     }
 
     private static string WhySkipped(string name) =>
-        Known.Contains(Path.GetExtension(name)) ? "the diff has only parts of it, and it can't be read whole here" : "no linter is known for it";
+        Known.Contains(Path.GetExtension(name)) ? "the diff has only part of the file, and the complete file is unavailable" : "no linter supports this file type";
 
     private static async Task<string?> ReadChangedAsync(ToolFolders open, ChangedFile file, CancellationToken cancellationToken) =>
         open.IsOpen && open.Find(file.Path).Path is { } path && File.Exists(path) && new FileInfo(path).Length <= MaxFileBytes
@@ -217,18 +223,18 @@ internal sealed class CodeReview(ToolFolders files, FetchPage pages) : IBuiltinT
             ? ReviewReport.Of(done, skipped)
             : ToolRun.Failure(
                 ErrorCodes.ToolFailed,
-                $"Nothing was reviewed{(skipped.Count > 0 ? $": {string.Join("; ", skipped.Take(MaxNamed))}" : "")}. "
-                    + $"Linters that are used where they are installed: {string.Join(", ", Linter.All.Select(linter => linter.Name))}."
+                $"No files were reviewed{(skipped.Count > 0 ? $": {string.Join("; ", skipped.Take(MaxNamed))}" : "")}. "
+                    + $"Supported linters, if installed: {string.Join(", ", Linter.All.Select(linter => linter.Name))}."
             );
     }
 
     private static string WhyNone(string extension) =>
         Linter.All.Where(linter => linter.Extensions.Contains(extension)).Select(linter => linter.Name).ToList() is { Count: > 0 } names
             ? $"install {string.Join(" or ", names)}"
-            : "no linter is known for it";
+            : "no linter supports this file type";
 
     private static (Chosen?, ToolRun?) Failed(string message) => (null, ToolRun.Failure(ErrorCodes.InvalidParams, message));
 
-    /// <summary>What is reviewed, and what is not, with the reason.</summary>
+    /// <summary>The files to review, and the skipped files with the reason for each.</summary>
     private sealed record Chosen(IReadOnlyList<ReviewedFile> Files, IReadOnlyList<string> Skipped);
 }

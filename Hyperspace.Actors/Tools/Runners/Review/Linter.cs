@@ -6,21 +6,21 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
-/// <summary>What a linter says of a line.</summary>
-/// <param name="File">Index of the file among those that it was given.</param>
-/// <param name="Line">From 1.</param>
-/// <param name="Severity">"error", "warning" or "note".</param>
-/// <param name="Message">In the linter's words.</param>
+/// <summary>A problem that a linter reported on one line.</summary>
+/// <param name="File">The index of the file in the list passed to the linter.</param>
+/// <param name="Line">The 1-based line number.</param>
+/// <param name="Severity">The severity: "error", "warning" or "note".</param>
+/// <param name="Message">The linter's message.</param>
 internal sealed record LintFinding(int File, int Line, string Severity, string Message);
 
 /// <summary>
-/// A linter that is used where it is installed, unless one before it reads the same files. Each is told to read no configuration: that may name plugins,
-/// which are code of the project.
+/// A supported linter. Each file is checked by the first installed linter that supports its extension. Linters run without configuration files, because a
+/// configuration can load plugins and thereby execute the project's code.
 /// </summary>
-/// <param name="Name">Its command.</param>
-/// <param name="Extensions">Of the files that it reads.</param>
-/// <param name="Arguments">What comes before the files.</param>
-/// <param name="Read">Reads its output.</param>
+/// <param name="Name">The linter's command name.</param>
+/// <param name="Extensions">The file extensions that the linter supports.</param>
+/// <param name="Arguments">The command-line arguments that precede the file names.</param>
+/// <param name="Read">Parses the linter's output.</param>
 internal sealed partial record Linter(
     string Name,
     IReadOnlyList<string> Extensions,
@@ -28,7 +28,7 @@ internal sealed partial record Linter(
     Func<string, IEnumerable<LintFinding>> Read
 )
 {
-    /// <summary>Those that are known.</summary>
+    /// <summary>The supported linters, in order of preference.</summary>
     public static IReadOnlyList<Linter> All { get; } =
     [
         new("shellcheck", [".sh", ".bash", ".ksh"], ["--norc", "--format=gcc"], ReadLines),
@@ -38,7 +38,7 @@ internal sealed partial record Linter(
         new("eslint", [".js", ".mjs", ".cjs"], ["--no-config-lookup", "--format=json", .. RulesOfEslint()], ReadJson),
     ];
 
-    /// <summary>Reads lines as compilers write them: <c>FILE:LINE:COLUMN: SEVERITY: MESSAGE</c>.</summary>
+    /// <summary>Parses compiler-style output: <c>FILE:LINE:COLUMN: SEVERITY: MESSAGE</c>.</summary>
     public static IEnumerable<LintFinding> ReadLines(string output) =>
         from line in output.Split('\n')
         let match = Line().Match(line)
@@ -52,7 +52,7 @@ internal sealed partial record Linter(
             match.Groups["message"].Value.Trim()
         );
 
-    /// <summary>Reads ESLint's JSON.</summary>
+    /// <summary>Parses ESLint's JSON output.</summary>
     public static IEnumerable<LintFinding> ReadJson(string output)
     {
         using var document = StrictJson.Parse(output);
@@ -70,7 +70,7 @@ internal sealed partial record Linter(
         ];
     }
 
-    // Without a configuration ESLint checks the syntax only. These find defects and no matters of taste.
+    // Without a configuration, ESLint checks only syntax. These rules detect bugs, not style issues.
     private static IEnumerable<string> RulesOfEslint() =>
         new[]
         {

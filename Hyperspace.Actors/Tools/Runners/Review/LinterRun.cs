@@ -7,29 +7,31 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
 /// <summary>A file to review.</summary>
-/// <param name="Name">As the answer names it.</param>
-/// <param name="Text">All of it.</param>
-/// <param name="Lines">The lines that count; null: all.</param>
+/// <param name="Name">The file name to show in the report.</param>
+/// <param name="Text">The file's complete content.</param>
+/// <param name="Lines">The line numbers to report findings for, or null for all lines.</param>
 internal sealed record ReviewedFile(string Name, string Text, IReadOnlyCollection<int>? Lines)
 {
-    /// <summary>The ending that tells its language, also of a shell script without one.</summary>
+    /// <summary>The file extension that identifies the language. A shell script without an extension is detected by its shebang.</summary>
     public string Extension =>
         Path.GetExtension(Name) is { Length: > 0 } extension ? extension.ToLowerInvariant()
         : Text.StartsWith("#!", StringComparison.Ordinal) && Text.Split('\n')[0].TrimEnd().EndsWith("sh", StringComparison.Ordinal) ? ".sh"
         : "";
 }
 
-/// <summary>Runs linters on copies of files in a folder that has nothing else: nothing of the project is read as configuration, or run.</summary>
+/// <summary>
+/// Runs linters on copies of the files in an otherwise empty temporary folder, so that no project file is loaded as configuration or executed.
+/// </summary>
 internal static class LinterRun
 {
     private const int MaxOutput = 4 * 1024 * 1024;
 
-    // What a program needs to find its runtime; secrets of this peer's environment stay here.
+    // Pass only the variables that a program needs to find its runtime. The peer's environment may contain secrets.
     private static readonly string[] Inherited = OperatingSystem.IsWindows()
         ? ["PATH", "SystemRoot", "TEMP", "TMP", "USERPROFILE", "APPDATA", "LOCALAPPDATA"]
         : ["PATH", "HOME", "LANG", "TMPDIR"];
 
-    /// <summary>Where a program is installed, but for one in a folder of reviewed files; null: nowhere.</summary>
+    /// <summary>Searches PATH for a program, ignoring folders under review. Returns the full path, or null if the program is not found.</summary>
     public static string? Find(string program, Func<string, bool> isReviewed) =>
         (Environment.GetEnvironmentVariable("PATH") ?? "")
             .Split(Path.PathSeparator)
@@ -37,11 +39,11 @@ internal static class LinterRun
             .Select(folder => Path.Combine(folder, OperatingSystem.IsWindows() ? $"{program}.exe" : program))
             .FirstOrDefault(File.Exists);
 
-    /// <summary>Has a linter review files.</summary>
-    /// <param name="linter">The linter.</param>
-    /// <param name="program">Where it is.</param>
-    /// <param name="files">The files; findings name them by index.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Runs a linter on a set of files.</summary>
+    /// <param name="linter">The linter to run.</param>
+    /// <param name="program">The path of the linter's executable.</param>
+    /// <param name="files">The files to check. Findings refer to them by index.</param>
+    /// <param name="cancellationToken">Cancels the run.</param>
     public static async Task<LinterReview> RunAsync(Linter linter, string program, IReadOnlyList<ReviewedFile> files, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-review-");
@@ -50,7 +52,7 @@ internal static class LinterRun
             var names = new List<string>();
             foreach (var (file, i) in files.Select((file, i) => (file, i)))
             {
-                // A number and an ending: a name of a stranger's choice can't be taken for an option.
+                // Use only an index and the extension, so that an untrusted file name cannot be parsed as an option.
                 var name = $"{i}{Path.DirectorySeparatorChar}file{file.Extension}";
                 folder.CreateSubdirectory($"{i}");
                 await File.WriteAllTextAsync(Path.Combine(folder.FullName, name), file.Text, cancellationToken).ConfigureAwait(false);
@@ -60,7 +62,7 @@ internal static class LinterRun
             var (output, errors) = await OutputOfAsync(program, [.. linter.Arguments, .. names], folder.FullName, cancellationToken).ConfigureAwait(false);
             List<LintFinding> findings = [.. linter.Read(output).Where(finding => finding.File >= 0 && finding.File < files.Count)];
 
-            // Linters end with 1 when they found something, and some also when they failed.
+            // The exit code is ambiguous: linters exit with code 1 when they have findings, and some also do on failure.
             return new LinterReview(linter, files, findings, findings.Count == 0 && errors.Length > 0 ? CutText.ToLength(errors.Trim(), 500) : null);
         }
         catch (Exception e) when (e is Win32Exception or JsonException or IOException)
@@ -107,7 +109,7 @@ internal static class LinterRun
                 )
                 .ConfigureAwait(false);
             return read.Any(stream => stream.IsCut)
-                ? throw new IOException("it says too much; review fewer files at a time.")
+                ? throw new IOException("the output is too large; review fewer files at a time.")
                 : (Encoding.UTF8.GetString(read[0].Bytes), Encoding.UTF8.GetString(read[1].Bytes));
         }
         finally

@@ -1,11 +1,11 @@
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
-/// <summary>Where the host of a repository shows a pull request; pure.</summary>
-/// <param name="Repository">The repository's page.</param>
-/// <param name="Number">The request's number.</param>
+/// <summary>Builds the URLs of a pull request on its repository's host.</summary>
+/// <param name="Repository">The repository's web URL.</param>
+/// <param name="Number">The pull request number.</param>
 internal sealed record PullRequest(Uri Repository, int Number)
 {
-    /// <summary>Its diff: as GitHub, as GitLab, or else as Gitea and Forgejo have it.</summary>
+    /// <summary>The URL of the diff. Hosts other than GitHub and GitLab are assumed to run Gitea or Forgejo.</summary>
     public Uri Diff =>
         At(
             IsGitHub ? $"/pull/{Number}.diff"
@@ -17,7 +17,7 @@ internal sealed record PullRequest(Uri Repository, int Number)
 
     private bool IsGitLab => Repository.Host.Contains("gitlab", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The request of a repository that is named by its address, with or without the scheme; null when that can't be one.</summary>
+    /// <summary>Creates a pull request from a repository URL, with or without a scheme. Returns null if the URL is not a repository URL.</summary>
     public static PullRequest? Of(string repository, int number)
     {
         var address = repository.Contains("://", StringComparison.Ordinal) ? repository : $"https://{repository}";
@@ -29,7 +29,7 @@ internal sealed record PullRequest(Uri Repository, int Number)
             : null;
     }
 
-    /// <summary>A file as the request leaves it; null: this host does not show it under a name that is known.</summary>
+    /// <summary>Returns the URL of a file at the head of the pull request, or null if the host has no known URL for raw files.</summary>
     public Uri? FileAt(string path)
     {
         var escaped = string.Join('/', path.Split('/').Select(Uri.EscapeDataString));

@@ -4,22 +4,22 @@ using System.Text.Json;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
-/// <summary>What a linter did.</summary>
-/// <param name="Linter">The linter.</param>
-/// <param name="Files">The files that it was given.</param>
-/// <param name="Findings">What it found in them.</param>
-/// <param name="Error">Why it did nothing; null: it did.</param>
+/// <summary>The result of running one linter.</summary>
+/// <param name="Linter">The linter that ran.</param>
+/// <param name="Files">The files passed to the linter.</param>
+/// <param name="Findings">The linter's findings.</param>
+/// <param name="Error">The reason that the linter failed, or null if it succeeded.</param>
 internal sealed record LinterReview(Linter Linter, IReadOnlyList<ReviewedFile> Files, IReadOnlyList<LintFinding> Findings, string? Error);
 
-/// <summary>Makes the answer of a review; pure.</summary>
+/// <summary>Builds the result of a code review.</summary>
 internal static class ReviewReport
 {
     private const int MaxFindings = 200;
 
-    // Below so many lines a finding counts as in so many: one in a short file says little.
+    // Shorter input is scored as if it had this many lines, so that one finding in a short file does not dominate.
     private const int FewLines = 100;
 
-    /// <summary>The answer: findings in lines that count, worst first, and a score.</summary>
+    /// <summary>Creates the review result: the findings on the reviewed lines, most severe first, and a score.</summary>
     public static ToolRun Of(IReadOnlyList<LinterReview> reviews, IReadOnlyList<string> skipped)
     {
         var findings = (
@@ -50,7 +50,7 @@ internal static class ReviewReport
         }
 
         text.Append(skipped.Count > 0 ? $"Not reviewed: {string.Join(", ", skipped.Take(MaxFindings))}\n" : "");
-        var more = findings.Count > MaxFindings ? $"{findings.Count - MaxFindings} more findings; review fewer files at a time." : null;
+        var more = findings.Count > MaxFindings ? $"{findings.Count - MaxFindings} more findings were omitted. Review fewer files at a time." : null;
         var structured = new
         {
             score,
@@ -61,7 +61,7 @@ internal static class ReviewReport
         return ToolRun.Success(text.ToString(), JsonSerializer.Serialize(structured)) with { LeftOut = more };
     }
 
-    /// <summary>1 without findings, 0.5 with one error per 100 lines.</summary>
+    /// <summary>Computes the review score, which is 1 for no findings and 0.5 for one error per 100 lines.</summary>
     private static double Score(double weight, int lines) => Math.Round(1 / (1 + (weight * 100 / Math.Max(FewLines, lines))), 2);
 
     private static double WeightOf(string severity) =>

@@ -3,13 +3,13 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
-/// <summary>A file as a diff changes it.</summary>
-/// <param name="Path">Its new path in the repository.</param>
-/// <param name="IsNew">Whether all of it is in the diff.</param>
-/// <param name="Added">The added lines by their new numbers, from 1.</param>
+/// <summary>A file that a diff changes.</summary>
+/// <param name="Path">The file's new path in the repository.</param>
+/// <param name="IsNew">Whether the file is new, so that the diff has its complete content.</param>
+/// <param name="Added">The added lines, keyed by their 1-based line numbers in the new file.</param>
 internal sealed record ChangedFile(string Path, bool IsNew, IReadOnlyDictionary<int, string> Added)
 {
-    /// <summary>Whether a text is the file after the change.</summary>
+    /// <summary>Returns whether the given file content has all added lines at their expected positions.</summary>
     public bool IsIn(string text)
     {
         var lines = text.Split('\n');
@@ -17,12 +17,12 @@ internal sealed record ChangedFile(string Path, bool IsNew, IReadOnlyDictionary<
     }
 }
 
-/// <summary>Reads what <c>git diff</c> writes; pure.</summary>
+/// <summary>Parses the output of <c>git diff</c>.</summary>
 internal static partial class UnifiedDiff
 {
     private const string NoFile = "/dev/null";
 
-    /// <summary>The files that have added lines.</summary>
+    /// <summary>Parses a diff and returns the files that have added lines.</summary>
     public static IReadOnlyList<ChangedFile> Read(string diff)
     {
         var files = new List<ChangedFile>();
@@ -31,7 +31,7 @@ internal static partial class UnifiedDiff
         {
             var text = raw.TrimEnd('\r');
 
-            // Inside a hunk a line may look like a header: its counts say where it ends.
+            // A line inside a hunk can look like a header, so use the hunk's line counts to find its end.
             if (left > 0 || removed > 0)
             {
                 var kind = text.Length == 0 ? ' ' : text[0];
