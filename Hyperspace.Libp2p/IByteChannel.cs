@@ -1,9 +1,9 @@
 namespace Hyperspace.Libp2p;
 
-/// <summary>Bytes in, bytes out: what negotiation runs over, be it a socket, a secured socket or a stream.</summary>
+/// <summary>A bidirectional byte channel that protocol negotiation runs over: a socket, a secured socket or a stream.</summary>
 internal interface IByteChannel
 {
-    /// <summary>Reads some bytes; 0 at the end.</summary>
+    /// <summary>Reads into the buffer and returns the number of bytes read, or 0 at the end of the stream.</summary>
     ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken);
 
     /// <summary>Writes and flushes all bytes.</summary>

@@ -1,33 +1,35 @@
 namespace Hyperspace.Libp2p;
 
-/// <summary>A negotiated, bidirectional, half-closable stream to a peer. One reader and one writer at a time.</summary>
+/// <summary>A bidirectional, half-closable stream to a peer, with a negotiated protocol. Supports one reader and one writer at a time.</summary>
 public interface IPeerStream : IAsyncDisposable
 {
-    /// <summary>Who is at the other end, proven by the secure channel.</summary>
+    /// <summary>The remote peer's id, authenticated by the secure channel.</summary>
     PeerId RemotePeer { get; }
 
-    /// <summary>The protocol that multistream-select agreed on.</summary>
+    /// <summary>The protocol id negotiated by multistream-select.</summary>
     string Protocol { get; }
 
-    /// <summary>Reads some bytes; 0 when the remote closed its side.</summary>
-    /// <exception cref="IOException">The stream was reset or the connection is gone.</exception>
+    /// <summary>Reads into the buffer and returns the number of bytes read, or 0 if the remote peer has closed its write side.</summary>
+    /// <exception cref="IOException">The stream was reset or the connection was closed.</exception>
     ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default);
 
-    /// <summary>Writes all bytes, waiting for the remote's window when it is full (back-pressure).</summary>
-    /// <exception cref="IOException">The stream was reset or the connection is gone.</exception>
+    /// <summary>Writes all bytes. Waits while the remote peer's receive window is full (backpressure).</summary>
+    /// <exception cref="IOException">The stream was reset or the connection was closed.</exception>
     ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default);
 
-    /// <summary>Closes this side for writing (FIN); reading goes on.</summary>
+    /// <summary>Closes the stream for writing (FIN). The stream stays open for reading.</summary>
     ValueTask CloseWriteAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Writes the last bytes and closes this side: together, where the transport can do so, which wakes the remote once.</summary>
-    /// <exception cref="IOException">The stream was reset or the connection is gone.</exception>
+    /// <summary>
+    /// Writes the final bytes and closes the stream for writing. If the transport supports it, both are sent together so that the remote peer wakes only once.
+    /// </summary>
+    /// <exception cref="IOException">The stream was reset or the connection was closed.</exception>
     async ValueTask WriteLastAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
         await WriteAsync(data, cancellationToken).ConfigureAwait(false);
         await CloseWriteAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Ends both directions at once (RST); idempotent.</summary>
+    /// <summary>Aborts the stream in both directions (RST). This method is idempotent.</summary>
     void Reset();
 }

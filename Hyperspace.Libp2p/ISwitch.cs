@@ -3,39 +3,39 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p;
 
-/// <summary>Serves one inbound stream. When the task ends the stream is closed; when it faults, the stream is reset.</summary>
+/// <summary>Handles an inbound stream. The stream is closed when the task completes, or reset if the task faults.</summary>
 public delegate Task StreamHandler(IPeerStream stream, CancellationToken cancellationToken);
 
-/// <summary>What is known of a peer: its addresses and, once identified, its protocols and agent.</summary>
+/// <summary>A peer store entry: the peer's addresses and, once it is identified, its protocols and agent version.</summary>
 /// <param name="Peer">The peer's id.</param>
-/// <param name="Addresses">Addresses that were learnt, most recently seen first; may be empty.</param>
-/// <param name="Protocols">Protocols that Identify reported; empty before that.</param>
-/// <param name="AgentVersion">Identify's agentVersion, if known.</param>
+/// <param name="Addresses">The peer's known addresses, most recently seen first. May be empty.</param>
+/// <param name="Protocols">The protocols reported by Identify. Empty until the peer is identified.</param>
+/// <param name="AgentVersion">The Identify agentVersion, or null if unknown.</param>
 public sealed record PeerRecord(PeerId Peer, IReadOnlyList<Multiaddr> Addresses, IReadOnlyList<string> Protocols, string? AgentVersion)
 {
-    /// <summary>The peer record that the peer signed about itself last (an envelope, RFC 0002 and 0003), by which others can be told of it.</summary>
+    /// <summary>The peer's latest signed peer record (an envelope, RFC 0002 and 0003), which can be forwarded to other peers.</summary>
     public byte[]? SignedRecord { get; init; }
 }
 
-/// <summary>Notified of peers coming and going. Calls come one at a time and must return quickly.</summary>
+/// <summary>Receives notifications when peers connect and disconnect. Callbacks are invoked one at a time and must return quickly.</summary>
 public interface ISwitchObserver
 {
     /// <summary>
-    /// The first connection to the peer is up and Identify has told its protocols. A peer that does not tell (within 30 s by default) is reported
-    /// with what was known of it, perhaps no protocols; should it tell later, <see cref="PeerUpdated"/> follows.
+    /// Called when the first connection to a peer is established and Identify has reported its protocols. If Identify times out (30 s by default), the peer is
+    /// reported with the data already known, which may include no protocols. If it identifies itself later, <see cref="PeerUpdated"/> is called.
     /// </summary>
     void PeerIdentified(PeerRecord peer);
 
-    /// <summary>An identified peer told new protocols or addresses (Identify push).</summary>
+    /// <summary>Called when an identified peer reports new protocols or addresses (Identify push).</summary>
     void PeerUpdated(PeerRecord peer) { }
 
-    /// <summary>The last connection to the peer is gone.</summary>
+    /// <summary>Called when the last connection to a peer closes.</summary>
     void PeerDisconnected(PeerId peer);
 }
 
 /// <summary>
-/// The switch (go: swarm): connections to peers and the streams over them. Protocols above (GossipSub, Kademlia,
-/// rpc) use only this interface, so they run as well over anything else that implements it.
+/// The libp2p switch (go-libp2p: swarm), which manages connections to peers and the streams over them. Higher-level protocols (GossipSub, Kademlia, RPC) depend
+/// only on this interface, so they run over any implementation.
 /// </summary>
 public interface ISwitch
 {
@@ -43,75 +43,77 @@ public interface ISwitch
     PeerId LocalPeer { get; }
 
     /// <summary>
-    /// Where this peer tells others that they can reach it, without <c>/p2p</c>: first what is listened on, with the real ports, then what
-    /// it was told to announce besides.
+    /// The addresses that this peer advertises, without <c>/p2p</c>. The listen addresses come first, with their bound ports, followed by any additional
+    /// announce addresses.
     /// </summary>
     IReadOnlyList<Multiaddr> ListenAddresses { get; }
 
-    /// <summary>Peers with at least one live connection that is not limited by a relay.</summary>
+    /// <summary>The peers with at least one open connection that is not limited by a relay.</summary>
     IReadOnlyCollection<PeerId> ConnectedPeers { get; }
 
-    /// <summary>Offers <paramref name="protocol"/>; more than <paramref name="maxInboundPerPeer"/> streams of one peer at once are refused.</summary>
+    /// <summary>
+    /// Registers a handler for <paramref name="protocol"/>. Concurrent streams from one peer beyond <paramref name="maxInboundPerPeer"/> are rejected.
+    /// </summary>
     void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32);
 
     /// <summary>
-    /// As <see cref="Handle(string, StreamHandler, int)"/>; <paramref name="runOnLimited"/> serves the protocol also on connections that a
-    /// relay bounds in bytes and time (128 KiB and two minutes are common), where others are refused.
+    /// Registers a handler like <see cref="Handle(string, StreamHandler, int)"/>. If <paramref name="runOnLimited"/> is true, the protocol is also served on
+    /// limited connections, where other protocols are rejected. A relay caps such connections in bytes and duration, commonly at 128 KiB and two minutes.
     /// </summary>
     void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer, bool runOnLimited) => Handle(protocol, handler, maxInboundPerPeer);
 
-    /// <summary>Offers <paramref name="protocol"/> no longer and tells the connected peers; streams that are open go on to their end.</summary>
+    /// <summary>Removes the handler for <paramref name="protocol"/> and notifies connected peers. Open streams run to completion.</summary>
     void Unhandle(string protocol);
 
-    /// <summary>Dials an address (with or without <c>/p2p/…</c>) and returns who answered; an existing connection to that peer is reused.</summary>
-    /// <exception cref="IOException">No connection could be made, or another peer answered.</exception>
+    /// <summary>Dials an address (with or without <c>/p2p/…</c>) and returns the remote peer's id. Reuses an existing connection to that peer.</summary>
+    /// <exception cref="IOException">The connection failed, or the remote peer's id does not match the address.</exception>
     Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Opens a stream and negotiates the first of <paramref name="protocols"/> that the peer speaks; dials known addresses when there is no
+    /// Opens a stream and negotiates the first of <paramref name="protocols"/> that the peer supports. Dials the peer's known addresses if there is no
     /// connection.
     /// </summary>
-    /// <exception cref="IOException">The peer cannot be reached or speaks none of the protocols.</exception>
+    /// <exception cref="IOException">The peer is unreachable or supports none of the protocols.</exception>
     Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// As <see cref="OpenStreamAsync(PeerId, IReadOnlyList{string}, CancellationToken)"/>; <paramref name="runOnLimited"/> lets the stream run on a
-    /// connection that a relay bounds, when there is no other. Without it a peer that only a relay leads to cannot be reached.
+    /// Opens a stream like <see cref="OpenStreamAsync(PeerId, IReadOnlyList{string}, CancellationToken)"/>. If <paramref name="runOnLimited"/> is true, the
+    /// stream may use a limited relay connection when no other connection exists. Otherwise, the call fails for a peer that is reachable only through a limited
+    /// connection.
     /// </summary>
-    /// <exception cref="IOException">The peer cannot be reached or speaks none of the protocols.</exception>
+    /// <exception cref="IOException">The peer is unreachable or supports none of the protocols.</exception>
     Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, bool runOnLimited, CancellationToken cancellationToken = default) =>
         OpenStreamAsync(peer, protocols, cancellationToken);
 
     /// <summary>Closes all connections to a peer.</summary>
     Task DisconnectAsync(PeerId peer);
 
-    /// <summary>Remembers addresses of a peer for later dials (bounded per peer).</summary>
+    /// <summary>Stores a peer's addresses for later dials. The number of addresses per peer is bounded.</summary>
     void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses);
 
     /// <summary>
-    /// True when this peer dialed at least one of its live connections to <paramref name="peer"/> (GossipSub keeps some such peers in every
-    /// mesh).
+    /// Returns whether at least one open connection to <paramref name="peer"/> is outbound. GossipSub keeps some outbound peers in every mesh.
     /// </summary>
     bool HasDialed(PeerId peer) => false;
 
     /// <summary>
-    /// The IP addresses that the live connections to <paramref name="peer"/> lead to; none for connections through a relay, whose address
-    /// says nothing of the peer.
+    /// Returns the remote IP addresses of the open connections to <paramref name="peer"/>. Relayed connections are excluded because their address is the
+    /// relay's.
     /// </summary>
     IReadOnlyList<IPAddress> RemoteIpsOf(PeerId peer) => [];
 
     /// <summary>
-    /// Says what the connections to a peer are worth to whoever owns the tag (go: TagPeer); the sum decides which are closed first when
-    /// there are too many. 0 takes it back.
+    /// Sets the value of a tag on a peer (go-libp2p: TagPeer). When there are too many connections, peers with the lowest sum of tag values are disconnected
+    /// first. A value of 0 removes the tag.
     /// </summary>
     void Tag(PeerId peer, string tag, int value) { }
 
-    /// <summary>Keeps the connections to a peer from being closed when there are too many, while anybody needs them.</summary>
+    /// <summary>Adds or removes a protection tag. Connections to a peer with at least one protection tag are never trimmed.</summary>
     void Protect(PeerId peer, string tag, bool needed) { }
 
-    /// <summary>What is known of a peer, if anything.</summary>
+    /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>
     PeerRecord? Find(PeerId peer);
 
-    /// <summary>Registers an observer; peers that are already identified are reported to it at once. Dispose to stop.</summary>
+    /// <summary>Registers an observer and immediately reports the peers that are already identified. Dispose the result to unregister.</summary>
     IDisposable Observe(ISwitchObserver observer);
 }

@@ -4,27 +4,30 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p;
 
-/// <summary>A message's length prefix is no uvarint, or too large (<see cref="MessageTooLargeException"/>); the stream cannot be read on.</summary>
+/// <summary>
+/// Thrown when a message's length prefix is not a valid uvarint or is too large (<see cref="MessageTooLargeException"/>). No further messages can be read from
+/// the stream.
+/// </summary>
 public class MessageFramingException(string message) : ProtocolViolationException(message);
 
-/// <summary>The remote announced a message that is longer than the reader accepts.</summary>
+/// <summary>Thrown when a message's length prefix exceeds the reader's maximum message size.</summary>
 public sealed class MessageTooLargeException(ulong announced, int limit)
-    : MessageFramingException($"A message of {announced} bytes was announced; at most {limit} are accepted.");
+    : MessageFramingException($"Message too large: the length prefix is {announced} bytes; the maximum is {limit}.");
 
-/// <summary>uvarint-prefixed messages, as most libp2p protocols use them, over a stream.</summary>
+/// <summary>Reads and writes uvarint length-prefixed messages, the framing that most libp2p protocols use.</summary>
 public static class LengthPrefixed
 {
     private const int FirstChunk = 64 * 1024;
 
     /// <summary>
-    /// Reads one message; null when the remote closed its side between messages. The length is judged before anything
-    /// is allocated, and memory grows only as bytes really arrive.
+    /// Reads one message, or returns null if the remote peer closed its write side between messages. The length is validated before any allocation, and the
+    /// buffer grows only as bytes arrive.
     /// </summary>
-    /// <param name="stream">The stream.</param>
-    /// <param name="maxLength">Longest message that is accepted, in bytes.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="MessageFramingException">No length, or too large a one.</exception>
-    /// <exception cref="IOException">The stream broke, or ended inside a message (<see cref="EndOfStreamException"/>).</exception>
+    /// <param name="stream">The stream to read from.</param>
+    /// <param name="maxLength">The maximum message size, in bytes.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <exception cref="MessageFramingException">The length prefix is invalid or too large.</exception>
+    /// <exception cref="IOException">The stream failed, or ended in the middle of a message (<see cref="EndOfStreamException"/>).</exception>
     public static async ValueTask<byte[]?> ReadMessageAsync(this IPeerStream stream, int maxLength, CancellationToken cancellationToken = default)
     {
         if (await ReadLengthAsync(stream, cancellationToken).ConfigureAwait(false) is not { } announced)
@@ -53,7 +56,7 @@ public static class LengthPrefixed
         return message;
     }
 
-    /// <summary>Writes one message.</summary>
+    /// <summary>Writes one length-prefixed message.</summary>
     public static async ValueTask WriteMessageAsync(this IPeerStream stream, ReadOnlyMemory<byte> message, CancellationToken cancellationToken = default)
     {
         var prefix = Varint.SizeOf((ulong)message.Length);
@@ -70,7 +73,7 @@ public static class LengthPrefixed
         }
     }
 
-    /// <summary>A protobuf message with its prefix, in one array, so that it leaves in one write.</summary>
+    /// <summary>Serializes a protobuf message and its length prefix into one array, so that both can be sent in a single write.</summary>
     public static byte[] ToLengthPrefixed(this IMessage message)
     {
         var size = message.CalculateSize();
@@ -83,7 +86,7 @@ public static class LengthPrefixed
 
     private static async ValueTask<ulong?> ReadLengthAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
-        // Byte by byte, so as not to take what follows the message; the bytes have long arrived, these reads are cheap.
+        // Read byte by byte to avoid consuming data after the message. The bytes are already buffered, so these reads are cheap.
         var prefix = new byte[Varint.MaxLength];
         for (var i = 0; ; i++)
         {
@@ -97,7 +100,7 @@ public static class LengthPrefixed
                 case OperationStatus.Done:
                     return length;
                 case OperationStatus.InvalidData:
-                    throw new MessageFramingException("A message must start with its length as a minimal uvarint.");
+                    throw new MessageFramingException("Invalid message length prefix: expected a minimally encoded uvarint.");
             }
         }
     }

@@ -6,8 +6,8 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// What the network measures and traces, for whoever listens; docs/telemetry.md has the list. No attribute has more values than this program knows: who
-/// the others are stays out of metrics.
+/// The metrics and traces of the network layer, listed in docs/telemetry.md. Every metric attribute has a fixed set of values, so peer ids never appear in
+/// metrics.
 /// </summary>
 public static class Libp2pTelemetry
 {
@@ -17,40 +17,40 @@ public static class Libp2pTelemetry
     /// <summary>The <c>rpc.system.name</c> of calls between peers.</summary>
     public const string RpcSystem = "hyperspace";
 
-    /// <summary>The usual attribute for why something failed.</summary>
+    /// <summary>The standard attribute name for the cause of a failure.</summary>
     public const string ErrorType = "error.type";
 
     private static readonly Meter Meter = new(Name);
 
-    // Those of the semantic conventions for calls.
+    // The bucket boundaries from the OpenTelemetry semantic conventions for RPC.
     private static readonly InstrumentAdvice<double> Seconds = new()
     {
         HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],
     };
 
-    /// <summary>Its activities follow a call from caller to handler.</summary>
+    /// <summary>The activity source that traces a call from the caller to the handler.</summary>
     internal static ActivitySource Activities { get; } = new(Name);
 
     internal static Histogram<double> ClientCalls { get; } =
-        Meter.CreateHistogram("rpc.client.call.duration", "s", "Calls of other peers, from the first byte to the end of the answer.", null, Seconds);
+        Meter.CreateHistogram("rpc.client.call.duration", "s", "Duration of outbound calls to other peers, from the first byte to the end of the response.", null, Seconds);
 
-    internal static Histogram<double> ServerCalls { get; } = Meter.CreateHistogram("rpc.server.call.duration", "s", "Calls by other peers.", null, Seconds);
+    internal static Histogram<double> ServerCalls { get; } = Meter.CreateHistogram("rpc.server.call.duration", "s", "Duration of inbound calls from other peers.", null, Seconds);
 
     internal static Histogram<double> Dials { get; } =
-        Meter.CreateHistogram("hyperspace.dial.duration", "s", "Outbound connections, until they are secured or fail.", null, Seconds);
+        Meter.CreateHistogram("hyperspace.dial.duration", "s", "Duration of outbound dials, until the connection is secured or fails.", null, Seconds);
 
-    internal static Histogram<double> Lookups { get; } = Meter.CreateHistogram("hyperspace.dht.lookup.duration", "s", "Queries of the DHT.", null, Seconds);
+    internal static Histogram<double> Lookups { get; } = Meter.CreateHistogram("hyperspace.dht.lookup.duration", "s", "Duration of DHT queries.", null, Seconds);
 
     internal static Counter<long> GossipMessages { get; } =
-        Meter.CreateCounter<long>("hyperspace.gossip.messages", "{message}", "New gossip of others, by what its topic's validator said.");
+        Meter.CreateCounter<long>("hyperspace.gossip.messages", "{message}", "New gossip messages received from other peers, by validation result.");
 
-    // Read when somebody measures: each packet of each connection only adds to them.
+    // Observable, so that each packet only increments a field. The totals are read at collection time.
     internal static ObservableCounter<long> Bytes { get; } =
         Meter.CreateObservableCounter(
             "hyperspace.network.io",
             () => (Measurement<long>[])[Directed(ref _sent, "transmit"), Directed(ref _received, "receive")],
             "By",
-            "What connections with other peers carry, before encryption."
+            "Bytes sent to and received from other peers, before encryption."
         );
 
     private static long _sent;
@@ -60,7 +60,7 @@ public static class Libp2pTelemetry
 
     internal static void Received(int bytes) => Interlocked.Add(ref _received, bytes);
 
-    /// <summary>A short name for why something failed, of which there are few.</summary>
+    /// <summary>Returns a short, low-cardinality name for the cause of a failure.</summary>
     internal static string ErrorTypeOf(Exception e) =>
         e switch
         {

@@ -1,12 +1,12 @@
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// Keeps lines of one kind from filling a log, however fast others make them happen: a burst is written, then one line every so often, which tells how
-/// many were left out. Thread-safe.
+/// Rate-limits one kind of log line so that remote peers cannot flood the log. After an initial burst, one line is allowed per interval, and it reports how
+/// many lines were suppressed. This type is thread-safe.
 /// </summary>
-/// <param name="time">The clock.</param>
-/// <param name="burst">Lines that are written one after the other.</param>
-/// <param name="interval">After so long another one may be written.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="burst">The maximum number of lines in a burst.</param>
+/// <param name="interval">The time after which one more line is allowed.</param>
 public sealed class LogPace(TimeProvider time, int burst, TimeSpan interval)
 {
     private readonly Lock _gate = new();
@@ -14,8 +14,8 @@ public sealed class LogPace(TimeProvider time, int burst, TimeSpan interval)
     private long _at = time.GetTimestamp();
     private long _leftOut;
 
-    /// <summary>Whether the line is written now.</summary>
-    /// <param name="more">For the end of the line: how many like it were left out before; empty when none was.</param>
+    /// <summary>Returns whether the line may be logged now.</summary>
+    /// <param name="more">A suffix for the line with the number of similar lines suppressed before it, or an empty string if there were none.</param>
     public bool TryTake(out string more)
     {
         lock (_gate)
@@ -31,7 +31,7 @@ public sealed class LogPace(TimeProvider time, int burst, TimeSpan interval)
             }
 
             _lines--;
-            more = _leftOut == 0 ? "" : $" ({_leftOut} more like this since the last line)";
+            more = _leftOut == 0 ? "" : $" ({_leftOut} similar messages suppressed)";
             _leftOut = 0;
             return true;
         }

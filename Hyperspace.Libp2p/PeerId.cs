@@ -9,17 +9,17 @@ using SimpleBase;
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// A libp2p peer id: the identity multihash (<c>00 24</c>) of an Ed25519 public key, written <c>12D3KooW…</c>
-/// (libp2p/specs peer-ids). Also reads the CIDv1 form (<c>bafz…</c>).
+/// A libp2p peer id: the identity multihash (<c>00 24</c>) of an Ed25519 public key, formatted as <c>12D3KooW…</c> (libp2p/specs peer-ids). The CIDv1 form
+/// (<c>bafz…</c>) can also be parsed.
 /// </summary>
 public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
 {
     private const int EncodedKeyLength = 36;
 
-    // Unknown to others, so that nobody can choose ids that fall together in a hash table.
+    // Random per process, so that an attacker cannot choose ids that collide in a hash table.
     private static readonly ulong HashFactor = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
 
-    // A call names the same few peers again and again. One place for each hash: what others write can only push it out.
+    // A call parses the same few peer ids repeatedly. The cache has one slot per hash, so untrusted input can only evict an entry.
     private static readonly PeerId?[] Recent = new PeerId?[64];
 
     private readonly byte[] _bytes;
@@ -32,30 +32,30 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     /// <summary>The multihash bytes (38 for Ed25519).</summary>
     public ReadOnlyMemory<byte> Bytes => _bytes;
 
-    /// <summary>The public key that the id carries.</summary>
+    /// <summary>The public key embedded in the id.</summary>
     public PublicKey PublicKey => _key ??= PublicKey.FromProtobuf(_bytes.AsSpan(2));
 
-    /// <summary>Where the peer stands in Kademlia's key space: the SHA-256 of its multihash.</summary>
+    /// <summary>The peer's position in the Kademlia key space: the SHA-256 of its multihash.</summary>
     internal DhtKey DhtPoint => (_point ??= new StrongBox<DhtKey>(DhtKey.Of(_bytes))).Value;
 
-    /// <summary>The id of <paramref name="key"/>.</summary>
+    /// <summary>Returns the peer id of <paramref name="key"/>.</summary>
     public static PeerId FromPublicKey(PublicKey key) => new([0x00, EncodedKeyLength, .. key.ToProtobuf()], key);
 
-    /// <summary>Reads the multihash bytes.</summary>
-    /// <exception cref="FormatException">Not the identity multihash of an Ed25519 key.</exception>
+    /// <summary>Creates a peer id from its multihash bytes.</summary>
+    /// <exception cref="FormatException">The bytes are not the identity multihash of an Ed25519 key.</exception>
     public static PeerId FromBytes(ReadOnlySpan<byte> multihash)
     {
         if (multihash.Length != EncodedKeyLength + 2 || multihash[0] != 0 || multihash[1] != EncodedKeyLength)
         {
-            throw new FormatException("Only peer ids that carry an Ed25519 key (identity multihash, 38 bytes) are supported.");
+            throw new FormatException("Unsupported peer id: expected the identity multihash of an Ed25519 key (38 bytes).");
         }
 
         PublicKey.ThrowIfNoKey(multihash[2..]);
         return new PeerId(multihash.ToArray());
     }
 
-    /// <summary>Reads <c>12D3KooW…</c> (base58btc multihash) or <c>bafz…</c> (CIDv1, libp2p-key, base32).</summary>
-    /// <exception cref="FormatException">Neither form, or not an Ed25519 id.</exception>
+    /// <summary>Parses a peer id in the form <c>12D3KooW…</c> (base58btc multihash) or <c>bafz…</c> (CIDv1, libp2p-key, base32).</summary>
+    /// <exception cref="FormatException">The string is in neither form, or is not an Ed25519 peer id.</exception>
     public static PeerId Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -67,13 +67,13 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
 
         if (text.Length is < 40 or > 128)
         {
-            throw new FormatException($"'{(text.Length > 40 ? text[..40] + "…" : text)}' is not a peer id: expected the form 12D3KooW….");
+            throw new FormatException($"Invalid peer id '{(text.Length > 40 ? text[..40] + "…" : text)}': expected the form 12D3KooW….");
         }
 
-        // The decoders of both bases look characters up in tables that end before DEL.
+        // The lookup tables of both decoders cover only the characters below DEL.
         if (!text.All(char.IsAsciiLetterOrDigit))
         {
-            throw new FormatException("A peer id is written in ASCII letters and digits only.");
+            throw new FormatException("Invalid peer id: expected only ASCII letters and digits.");
         }
 
         try
@@ -83,7 +83,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
                 var cid = Base32.Rfc4648.Decode(text.AsSpan(1).ToString().ToUpperInvariant());
                 return cid.Length > 2 && cid[0] == 1 && cid[1] == 0x72
                     ? FromBytes(cid.AsSpan(2))
-                    : throw new FormatException("A peer id CID has version 1 and the codec libp2p-key.");
+                    : throw new FormatException("Invalid peer id: expected a version 1 CID with the libp2p-key codec.");
             }
 
             var id = FromBytes(Base58.Bitcoin.Decode(text));
@@ -93,11 +93,11 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
         }
         catch (ArgumentException e)
         {
-            throw new FormatException($"'{text}' is not a peer id: {e.Message}", e);
+            throw new FormatException($"Invalid peer id '{text}': {e.Message}", e);
         }
     }
 
-    /// <summary>As <see cref="Parse"/>, without throwing.</summary>
+    /// <summary>Parses a peer id like <see cref="Parse"/>, but returns false instead of throwing.</summary>
     public static bool TryParse(string? text, [NotNullWhen(true)] out PeerId? peerId)
     {
         try
@@ -124,12 +124,12 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     /// <inheritdoc/>
     public int CompareTo(PeerId? other) => other is null ? 1 : _bytes.AsSpan().SequenceCompareTo(other._bytes);
 
-    /// <summary>The base58btc form.</summary>
+    /// <summary>Returns the base58btc form of the peer id.</summary>
     public override string ToString() => _text ??= Base58.Bitcoin.Encode(_bytes);
 
-    /// <summary>Equality by bytes.</summary>
+    /// <summary>Returns whether two peer ids have the same bytes.</summary>
     public static bool operator ==(PeerId? a, PeerId? b) => Equals(a, b);
 
-    /// <summary>Inequality by bytes.</summary>
+    /// <summary>Returns whether two peer ids have different bytes.</summary>
     public static bool operator !=(PeerId? a, PeerId? b) => !Equals(a, b);
 }

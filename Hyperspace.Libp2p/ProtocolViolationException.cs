@@ -1,7 +1,7 @@
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// The remote broke a protocol's rules; whoever catches it gives up the stream or connection. An <see cref="IOException"/>, as the seams
-/// promise.
+/// Thrown when the remote peer violates a protocol. The code that catches it must abort the stream or connection. Derives from <see cref="IOException"/>
+/// because the public interfaces document that type.
 /// </summary>
 public abstract class ProtocolViolationException(string message, Exception? inner = null) : IOException(message, inner);

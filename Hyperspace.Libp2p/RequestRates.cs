@@ -1,20 +1,20 @@
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// Token buckets by key, bounded in number: each key may ask so often per minute, in bursts of as many. A bucket that is full again
-/// is forgotten; when there is no room for another, a new key is refused. Not thread-safe.
+/// A rate limiter with one token bucket per key. The burst size equals the per-minute rate. The number of keys is bounded: fully refilled buckets are evicted,
+/// and a new key is rejected if no bucket can be evicted. This type is not thread-safe.
 /// </summary>
-/// <param name="perMinute">Requests per key and minute.</param>
-/// <param name="maxKeys">Keys that are remembered at once.</param>
+/// <param name="perMinute">The maximum number of requests per key per minute.</param>
+/// <param name="maxKeys">The maximum number of keys to track.</param>
 internal sealed class RequestRates<TKey>(int perMinute, int maxKeys)
     where TKey : notnull
 {
     private readonly Dictionary<TKey, (double Tokens, DateTimeOffset At)> _buckets = [];
 
-    /// <summary>Keys that are remembered.</summary>
+    /// <summary>The number of tracked keys.</summary>
     public int Count => _buckets.Count;
 
-    /// <summary>Counts one request; false when it is one too many.</summary>
+    /// <summary>Takes one token for the key. Returns false if the request exceeds the limit.</summary>
     public bool TryTake(TKey key, DateTimeOffset now)
     {
         if (!_buckets.TryGetValue(key, out var bucket))

@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p;
 
-/// <summary>A token that is cancelled when a time is up by the injected clock, or when any of the given tokens is.</summary>
+/// <summary>A cancellation source that is canceled when a timeout elapses on the injected clock or when any linked token is canceled.</summary>
 internal sealed class TimedCancellation : IDisposable
 {
     private readonly CancellationTokenSource _timer;
@@ -14,10 +14,10 @@ internal sealed class TimedCancellation : IDisposable
 
     public CancellationToken Token => _linked.Token;
 
-    /// <summary>True when the time was up, whatever else happened.</summary>
+    /// <summary>Whether the timeout elapsed, regardless of the linked tokens.</summary>
     public bool TimedOut => _timer.IsCancellationRequested;
 
-    /// <summary>Gives whatever is under way that much time from now on, unless the time was up before.</summary>
+    /// <summary>Restarts the timeout from now. Has no effect if the timeout has already elapsed.</summary>
     public void Restart(TimeSpan after) => _timer.CancelAfter(after);
 
     public Task CancelAsync() => _linked.CancelAsync();

@@ -2,49 +2,55 @@ using System.Diagnostics;
 
 namespace Hyperspace.Libp2p;
 
-/// <summary>Hands a trace on, by the W3C's <c>traceparent</c> alone: baggage and trace states of others never leave this peer.</summary>
+/// <summary>Propagates traces with the W3C <c>traceparent</c> only. Baggage and trace state received from other parties are never forwarded.</summary>
 public static class TraceContext
 {
-    /// <summary>Its name in headers and in other protocols' metadata.</summary>
+    /// <summary>The name of the <c>traceparent</c> field in headers and in other protocols' metadata.</summary>
     public const string Field = "traceparent";
 
     /// <summary>
-    /// The <c>traceparent</c> of what is done now; null when nobody records it, here or where it comes from. Those who trace tell also what is not
-    /// sampled, so that others leave it out.
+    /// The <c>traceparent</c> of the current activity, or null if neither this process nor the caller records it. A process with tracing enabled also
+    /// propagates unsampled contexts, so that downstream peers skip them too.
     /// </summary>
     public static string? Current => Activity.Current is { IdFormat: ActivityIdFormat.W3C } now && (now.Recorded || now.Source.HasListeners()) ? now.Id : null;
 
-    /// <summary>Attributes of an activity that a stranger's call begins. It has passed a limit of its own, and takes nothing of <see cref="Rate"/>.</summary>
+    /// <summary>
+    /// The attributes of an activity started by a stranger's call. Such an activity has already passed a separate rate limit and does not count against
+    /// <see cref="Rate"/>.
+    /// </summary>
     public static IReadOnlyList<KeyValuePair<string, object?>> OfStranger { get; } = [new("hyperspace.caller", "outside")];
 
-    /// <summary>What this process's sampler goes by; null: that is not known, and it is asked about every activity.</summary>
+    /// <summary>The rate limiter of this process's sampler, or null if unknown. When null, the sampler is consulted for every activity.</summary>
     public static TraceRate? Rate { get; set; }
 
-    /// <summary>False when a trace that began now would not be recorded. Ask first: an activity that the sampler drops is made all the same.</summary>
+    /// <summary>
+    /// Returns false if a trace started now would not be recorded. Call this first, because an activity is allocated even if the sampler drops it.
+    /// </summary>
     public static bool MayBegin(ActivitySource source)
     {
         ArgumentNullException.ThrowIfNull(source);
         return source.HasListeners() && Rate is not { HasRoom: false };
     }
 
-    /// <summary>Goes on with a trace that came in a message's metadata, unless the current activity belongs to it already. Dispose when the message is
-    /// served.</summary>
-    /// <param name="traceparent">What came, which may be anything.</param>
-    /// <param name="name">What the message asks for.</param>
+    /// <summary>
+    /// Continues a trace from a message's metadata, unless the current activity already belongs to that trace. Dispose the result after the message is handled.
+    /// </summary>
+    /// <param name="traceparent">The received <c>traceparent</c> value, which is untrusted.</param>
+    /// <param name="name">The name of the requested operation.</param>
     public static Activity? Continue(string? traceparent, string name) =>
         ActivityContext.TryParse(traceparent, null, isRemote: true, out var parent) && Activity.Current?.TraceId != parent.TraceId
             ? Start(Libp2pTelemetry.Activities, name, ActivityKind.Server, parent)
             : null;
 
     /// <summary>
-    /// Begins an activity below a context that has come a way on which the current activity is lost: over the wire, or through an actor. Where nobody
-    /// listens it records nothing, and hands the trace on to others that may.
+    /// Starts an activity under a parent context that arrived over the network or through an actor, where the current activity does not flow. If the source has
+    /// no listeners, the activity records nothing but still propagates the trace.
     /// </summary>
-    /// <param name="source">Whose activity it is.</param>
-    /// <param name="name">Its name.</param>
-    /// <param name="kind">Its kind.</param>
-    /// <param name="parent">What it belongs to; default: it begins a trace.</param>
-    /// <param name="tags">Attributes that the sampler sees.</param>
+    /// <param name="source">The activity source.</param>
+    /// <param name="name">The activity name.</param>
+    /// <param name="kind">The activity kind.</param>
+    /// <param name="parent">The parent context, or the default value to start a new trace.</param>
+    /// <param name="tags">The attributes passed to the sampler.</param>
     public static Activity? Start(
         ActivitySource source,
         string name,

@@ -1,16 +1,21 @@
 namespace Hyperspace.Libp2p;
 
-/// <summary>How many traces may begin in this process: a token bucket. Thread-safe.</summary>
-/// <param name="time">The clock.</param>
+/// <summary>A token bucket that limits how many traces can start in this process. This type is thread-safe.</summary>
+/// <param name="time">The time provider.</param>
 public sealed class TraceRate(TimeProvider time)
 {
-    /// <summary>Traces in a row.</summary>
+    /// <summary>The maximum number of traces in a burst.</summary>
     public const int Burst = 600;
 
-    /// <summary>Further traces in each <see cref="Interval"/>: half of what a provider records of a caller, which leaves room for agents' own.</summary>
+    /// <summary>
+    /// The number of tokens added per <see cref="Interval"/>. This is half of the rate that a provider records per caller, which leaves capacity for traces
+    /// that agents start.
+    /// </summary>
     public const int PerInterval = 10;
 
-    /// <summary>Room comes for several at once: a single trace would as often begin in the middle of a call as with its request.</summary>
+    /// <summary>
+    /// The refill interval. Tokens are added in batches, because a single token would be as likely to start a trace in the middle of a call as at its request.
+    /// </summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(20);
 
     private readonly Lock _gate = new();
@@ -18,12 +23,12 @@ public sealed class TraceRate(TimeProvider time)
     private long _intervals;
     private long _room = Burst;
 
-    /// <summary>Whether one may begin now.</summary>
+    /// <summary>Whether a trace can start now.</summary>
     public bool HasRoom => Volatile.Read(ref _room) > 0 || Intervals > Volatile.Read(ref _intervals);
 
     private long Intervals => time.GetElapsedTime(_started).Ticks / Interval.Ticks;
 
-    /// <summary>Counts one; false when it is one too many.</summary>
+    /// <summary>Takes one token. Returns false if none is available.</summary>
     public bool TryTake()
     {
         lock (_gate)

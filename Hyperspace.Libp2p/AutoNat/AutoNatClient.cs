@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.AutoNat;
 
 /// <summary>
-/// Finds out whether others can dial this peer (libp2p/specs autonat): now and then it asks a connected peer to dial it back, and forms
-/// a verdict from the answers. Addresses that others reached are announced while the verdict is Public.
+/// Determines whether this peer is publicly dialable (libp2p/specs autonat). Periodically requests a dial-back from a connected peer and derives the
+/// reachability from the responses. Confirmed addresses are announced while the reachability is Public.
 /// </summary>
 public sealed class AutoNatClient : IAsyncDisposable
 {
@@ -31,12 +31,12 @@ public sealed class AutoNatClient : IAsyncDisposable
     private ReachabilityState _state;
     private Task _running = Task.CompletedTask;
 
-    /// <summary>Sets it up; nothing is asked before <see cref="Start"/>.</summary>
+    /// <summary>Creates the client. No requests are sent until <see cref="Start"/> is called.</summary>
     /// <param name="peers">The switch.</param>
-    /// <param name="options">How often, and how many must agree.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="random">Picks whom to ask.</param>
-    /// <param name="logger">The log.</param>
+    /// <param name="options">The probe intervals and the number of responses that must agree.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="random">The random source that selects the server for each request.</param>
+    /// <param name="logger">The logger.</param>
     public AutoNatClient(
         Libp2pSwitch peers,
         AutoNatOptions? options = null,
@@ -55,10 +55,10 @@ public sealed class AutoNatClient : IAsyncDisposable
         peers.ConnectionIdentified += Noticed;
     }
 
-    /// <summary>The verdict changed; called on a background thread, one call at a time.</summary>
+    /// <summary>Raised when the reachability changes. Handlers run on a background thread, one call at a time.</summary>
     public event Action<Reachability>? Changed;
 
-    /// <summary>What is known.</summary>
+    /// <summary>The current reachability state.</summary>
     public ReachabilityState State
     {
         get
@@ -70,11 +70,11 @@ public sealed class AutoNatClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts to ask now and then.</summary>
+    /// <summary>Starts sending periodic dial-back requests.</summary>
     public void Start() => _running = Task.Run(RunAsync);
 
-    /// <summary>Asks one peer to dial this one back. Answers Ok and DialError count towards the verdict.</summary>
-    /// <exception cref="IOException">The peer cannot be reached, does not speak the protocol, or broke it.</exception>
+    /// <summary>Requests a dial-back from one peer. Only Ok and DialError responses count toward the reachability.</summary>
+    /// <exception cref="IOException">The peer is unreachable, does not support AutoNAT, or violated the protocol.</exception>
     public async Task<DialBackStatus> AskAsync(PeerId peer, CancellationToken cancellationToken = default)
     {
         IReadOnlyList<Multiaddr> candidates;
@@ -89,11 +89,11 @@ public sealed class AutoNatClient : IAsyncDisposable
         var answer = await AutoNatMessages.ReadAsync(stream, late.Token).ConfigureAwait(false);
         if (answer is not { Type: Message.Types.MessageType.DialResponse, DialResponse: { HasStatus: true } response })
         {
-            throw new AutoNatException($"{peer} answered with something that is no DialResponse.");
+            throw new AutoNatException($"Invalid AutoNAT response from {peer}: expected a DialResponse.");
         }
 
         var status = (DialBackStatus)response.Status;
-        _logger.LogDebug("{Peer} dialed back: {Status} {Text}", peer, status, response.StatusText);
+        _logger.LogDebug("AutoNAT dial-back response from {Peer}: {Status} {Text}", peer, status, response.StatusText);
         if (status is DialBackStatus.Ok or DialBackStatus.DialError)
         {
             var address = response.HasAddr ? AutoNatMessages.Read(response.Addr)?.WithoutPeer() : null;
@@ -103,7 +103,7 @@ public sealed class AutoNatClient : IAsyncDisposable
         return status;
     }
 
-    /// <summary>Asks no more.</summary>
+    /// <summary>Stops sending dial-back requests.</summary>
     public async ValueTask DisposeAsync()
     {
         _switch.ConnectionIdentified -= Noticed;
@@ -141,7 +141,7 @@ public sealed class AutoNatClient : IAsyncDisposable
         _switch.AnnounceReached(announce);
         if (before != after)
         {
-            _logger.LogInformation("Others {Can} dial this peer", after == Reachability.Public ? "can" : "cannot");
+            _logger.LogInformation("Reachability changed: other peers {Can} dial this peer", after == Reachability.Public ? "can" : "cannot");
             Changed?.Invoke(after);
         }
     }
@@ -174,11 +174,13 @@ public sealed class AutoNatClient : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException || (e is OperationCanceledException && !_stop.IsCancellationRequested))
         {
-            _logger.LogDebug("{Peer} was not asked: {Reason}", peer, e.Message);
+            _logger.LogDebug("AutoNAT request to {Peer} failed: {Reason}", peer, e.Message);
         }
     }
 
-    /// <summary>One of the connected peers that serve it and were not asked of late; nobody while there is no address to ask for.</summary>
+    /// <summary>
+    /// Selects a random connected AutoNAT server that was not queried recently. Returns null if there is none, or if this peer has no candidate address.
+    /// </summary>
     private PeerId? Next()
     {
         var now = _time.GetUtcNow();
@@ -214,7 +216,7 @@ public sealed class AutoNatClient : IAsyncDisposable
 
     private void Noticed(PeerConnection connection, IdentifyMessage message)
     {
-        // What a relay's client sees is the relay's address.
+        // Over a relayed connection, the observed address is the relay's address.
         if (connection.RemoteAddress.IsRelayed || message.ObservedAddress is not { } observed || IpGroup.IpOf(observed) is not { } ip)
         {
             return;
@@ -231,7 +233,7 @@ public sealed class AutoNatClient : IAsyncDisposable
         }
     }
 
-    /// <summary>The network that a peer is in, coarse enough that one owner does not count as many: an IPv4 /16, an IPv6 /32.</summary>
+    /// <summary>Returns the peer's network prefix (IPv4 /16 or IPv6 /32), which is coarse enough that one operator cannot cast many votes.</summary>
     private string? NetworkOf(PeerId peer) =>
         _switch.RemoteAddressOf(peer) is { } address && IpGroup.IpOf(address) is { } ip
             ? Convert.ToHexString(ip.GetAddressBytes().AsSpan(0, ip.AddressFamily == AddressFamily.InterNetwork ? 2 : 4))

@@ -1,4 +1,4 @@
 namespace Hyperspace.Libp2p.AutoNat;
 
-/// <summary>An AutoNAT message cannot be read.</summary>
+/// <summary>Thrown when an AutoNAT message is malformed.</summary>
 public sealed class AutoNatException(string message, Exception? inner = null) : ProtocolViolationException(message, inner);

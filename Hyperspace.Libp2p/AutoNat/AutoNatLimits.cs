@@ -1,29 +1,29 @@
 namespace Hyperspace.Libp2p.AutoNat;
 
-/// <summary>How much a peer dials back for others, who could otherwise use it to probe third parties.</summary>
+/// <summary>Limits on AutoNAT dial-backs, which an attacker could otherwise use to probe third parties.</summary>
 public static class AutoNatLimits
 {
-    /// <summary>For a question and its answer.</summary>
+    /// <summary>The timeout for a request and its response.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>For dialing back one address.</summary>
+    /// <summary>The timeout for dialing back one address.</summary>
     public static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(8);
 
-    /// <summary>Addresses of one request that are dialed back; more are left out.</summary>
+    /// <summary>The maximum number of addresses dialed back per request. Further addresses are ignored.</summary>
     public const int MaxDials = 4;
 
-    /// <summary>Requests of one IP address (IPv6: of one /64) that are served per minute.</summary>
+    /// <summary>The maximum number of requests served per minute for one IP address (IPv6: one /64).</summary>
     public const int RequestsPerMinutePerIp = 3;
 
-    /// <summary>Requests that are served per minute in all.</summary>
+    /// <summary>The maximum total number of requests served per minute.</summary>
     public const int RequestsPerMinute = 30;
 
-    /// <summary>Streams of requests that one peer may have open: it needs one.</summary>
+    /// <summary>The maximum number of open request streams per peer. A peer needs only one.</summary>
     public const int MaxInboundStreams = 2;
 
-    /// <summary>Longest message, in bytes.</summary>
+    /// <summary>The maximum message size, in bytes.</summary>
     public const int MaxMessageBytes = 8192;
 
-    /// <summary>Addresses that a question carries.</summary>
+    /// <summary>The maximum number of addresses in a request.</summary>
     public const int MaxAddresses = 16;
 }

@@ -6,10 +6,10 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.AutoNat;
 
-/// <summary>AutoNAT's messages, and the pure rules around them.</summary>
+/// <summary>Builds and reads AutoNAT messages, and selects the addresses to dial back.</summary>
 internal static class AutoNatMessages
 {
-    /// <summary>The protocol's name.</summary>
+    /// <summary>The protocol id.</summary>
     public const string Protocol = "/libp2p/autonat/1.0.0";
 
     public static Message Question(PeerId local, IEnumerable<Multiaddr> addresses)
@@ -39,30 +39,30 @@ internal static class AutoNatMessages
         return new Message { Type = Message.Types.MessageType.DialResponse, DialResponse = response };
     }
 
-    /// <summary>Reads the next message of a stream.</summary>
-    /// <exception cref="AutoNatException">Too long, cut off, or no message of the protocol.</exception>
+    /// <summary>Reads the next AutoNAT message from a stream.</summary>
+    /// <exception cref="AutoNatException">The message is too large, truncated or not an AutoNAT message.</exception>
     public static async Task<Message> ReadAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         try
         {
             return Message.Parser.ParseFrom(
                 await stream.ReadMessageAsync(AutoNatLimits.MaxMessageBytes, cancellationToken).ConfigureAwait(false)
-                    ?? throw new EndOfStreamException("The remote closed the stream without a message.")
+                    ?? throw new EndOfStreamException("The remote peer closed the stream without sending a message.")
             );
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or MessageFramingException or EndOfStreamException)
         {
-            throw new AutoNatException($"The AutoNAT message cannot be read: {e.Message}", e);
+            throw new AutoNatException($"Invalid AutoNAT message: {e.Message}", e);
         }
     }
 
     /// <summary>
-    /// The addresses that a server dials back: only at the IP address that it sees the requester at, so that nobody can have a third party
-    /// dialed (libp2p/specs autonat), and never over a relay.
+    /// Returns the addresses that the server dials back. Only addresses at the requester's observed IP address qualify, so that a requester cannot make the
+    /// server dial a third party (libp2p/specs autonat). Relay addresses are excluded.
     /// </summary>
-    /// <param name="asked">What the requester wants dialed.</param>
-    /// <param name="observed">Where the server sees it.</param>
-    /// <param name="options">The limits.</param>
+    /// <param name="asked">The addresses in the request.</param>
+    /// <param name="observed">The requester's IP address as observed by the server.</param>
+    /// <param name="options">The AutoNAT options.</param>
     public static IReadOnlyList<Multiaddr> DialBackAddresses(IEnumerable<ByteString> asked, IPAddress observed, AutoNatOptions options) =>
         !options.PrivateNetwork && !PublicAddress.Is(observed)
             ? []
@@ -79,8 +79,8 @@ internal static class AutoNatMessages
             ];
 
     /// <summary>
-    /// Where a peer may be reached: where it listens, and at its ports on the addresses that others see it at (a router that forwards a
-    /// port usually keeps its number).
+    /// Returns the addresses at which this peer may be reachable: its listen addresses, and its listen ports on each observed IP address. A router that
+    /// forwards a port usually keeps the port number.
     /// </summary>
     public static IReadOnlyList<Multiaddr> Candidates(IReadOnlyList<Multiaddr> listening, IEnumerable<IPAddress> observed, bool privateNetwork)
     {

@@ -1,18 +1,18 @@
 namespace Hyperspace.Libp2p.AutoNat;
 
-/// <summary>How a peer finds out whether others can dial it, and how it does others that favour.</summary>
+/// <summary>Options for the AutoNAT client and server.</summary>
 public sealed record AutoNatOptions
 {
-    /// <summary>Answers that must agree for a verdict; the specification says more than three.</summary>
+    /// <summary>The number of responses that must agree to determine the reachability. The specification requires more than three.</summary>
     public int Needed { get; init; } = 4;
 
-    /// <summary>How long an answer counts.</summary>
+    /// <summary>The time for which a response counts toward the reachability.</summary>
     public TimeSpan AnswerAge { get; init; } = TimeSpan.FromHours(2);
 
-    /// <summary>Between two questions while the verdict is unknown.</summary>
+    /// <summary>The interval between requests while the reachability is unknown.</summary>
     public TimeSpan EagerInterval { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Between two questions once there is a verdict.</summary>
+    /// <summary>The interval between requests once the reachability is known.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromMinutes(15);
 
     /// <inheritdoc cref="AutoNatLimits.RequestTimeout"/>
@@ -31,8 +31,8 @@ public sealed record AutoNatOptions
     public int RequestsPerMinute { get; init; } = AutoNatLimits.RequestsPerMinute;
 
     /// <summary>
-    /// Takes part with private and loopback addresses too: dials them back, and lets each peer (not each network) have its say. For
-    /// networks that are no part of the internet, and for tests.
+    /// Whether to include private and loopback addresses. If true, such addresses are dialed back, and votes are counted per peer instead of per network.
+    /// Intended for isolated networks and tests.
     /// </summary>
     public bool PrivateNetwork { get; init; }
 }

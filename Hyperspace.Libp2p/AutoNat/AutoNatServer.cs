@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.AutoNat;
 
 /// <summary>
-/// Serves AutoNAT (libp2p/specs autonat): dials a peer back at the IP address that it is connected from and at no other, so seldom
-/// that nobody can use this peer to knock on doors.
+/// The AutoNAT server (libp2p/specs autonat). Dials a peer back only at the IP address that it connected from. Requests are rate-limited so that the server
+/// cannot be used for port scanning.
 /// </summary>
 public sealed class AutoNatServer
 {
@@ -23,7 +23,7 @@ public sealed class AutoNatServer
     private readonly RequestRates<IPAddress> _perIp;
     private readonly RequestRates<int> _inAll;
 
-    /// <summary>Offers the service on <paramref name="peers"/>.</summary>
+    /// <summary>Creates the server and registers its protocol handler on <paramref name="peers"/>.</summary>
     public AutoNatServer(Libp2pSwitch peers, AutoNatOptions? options = null, TimeProvider? time = null, ILogger<AutoNatServer>? logger = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
@@ -36,7 +36,7 @@ public sealed class AutoNatServer
         peers.Handle(AutoNatMessages.Protocol, ServeAsync, AutoNatLimits.MaxInboundStreams, runOnLimited: false);
     }
 
-    /// <summary>A request was answered; called on a background thread.</summary>
+    /// <summary>Raised for each response to a dial-back request. Handlers run on a background thread.</summary>
     public event Action<PeerId, DialBackStatus>? Answered;
 
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
@@ -62,19 +62,19 @@ public sealed class AutoNatServer
         var peer = stream.RemotePeer;
         if (request is not { Type: Message.Types.MessageType.Dial, Dial.Peer: { HasId: true } asked } || !asked.Id.Span.SequenceEqual(peer.Bytes.Span))
         {
-            return AutoNatMessages.Answer(DialBackStatus.BadRequest, "the request must be a Dial for the peer that sends it");
+            return AutoNatMessages.Answer(DialBackStatus.BadRequest, "expected a Dial message with the sender's peer id");
         }
 
         var observed = stream.Connection.RemoteAddress;
         if (observed.IsRelayed || IpGroup.IpOf(observed) is not { } ip)
         {
-            return AutoNatMessages.Answer(DialBackStatus.DialRefused, "the request came over a relay");
+            return AutoNatMessages.Answer(DialBackStatus.DialRefused, "dial-back is not available over a relayed connection");
         }
 
         var addresses = AutoNatMessages.DialBackAddresses(asked.Addrs, ip, _options);
         if (addresses.Count == 0)
         {
-            return AutoNatMessages.Answer(DialBackStatus.DialRefused, "no address that can be dialed back");
+            return AutoNatMessages.Answer(DialBackStatus.DialRefused, "no dialable addresses");
         }
 
         lock (_gate)
@@ -94,7 +94,7 @@ public sealed class AutoNatServer
             }
         }
 
-        return AutoNatMessages.Answer(DialBackStatus.DialError, "no address was reached");
+        return AutoNatMessages.Answer(DialBackStatus.DialError, "dial failed for all addresses");
     }
 
     private async Task<bool> ReachesAsync(Multiaddr address, PeerId peer, CancellationToken cancellationToken)
@@ -107,7 +107,7 @@ public sealed class AutoNatServer
         }
         catch (Exception e) when (e is IOException || (e is OperationCanceledException && late.TimedOut))
         {
-            _logger.LogDebug("{Peer} is not reached at {Address}: {Reason}", peer, address, e.Message);
+            _logger.LogDebug("AutoNAT dial-back to {Peer} at {Address} failed: {Reason}", peer, address, e.Message);
             return false;
         }
     }

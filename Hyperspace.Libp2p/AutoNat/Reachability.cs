@@ -1,49 +1,49 @@
 namespace Hyperspace.Libp2p.AutoNat;
 
-/// <summary>Whether others can dial this peer.</summary>
+/// <summary>Indicates whether other peers can dial this peer.</summary>
 public enum Reachability
 {
-    /// <summary>Too few have tried.</summary>
+    /// <summary>Not enough dial-back results are available.</summary>
     Unknown,
 
-    /// <summary>They can.</summary>
+    /// <summary>Other peers can dial this peer.</summary>
     Public,
 
-    /// <summary>They cannot: it is behind a NAT or a firewall.</summary>
+    /// <summary>Other peers cannot dial this peer because it is behind a NAT or firewall.</summary>
     Private,
 }
 
-/// <summary>How a server answers a request to be dialed back (libp2p/specs autonat).</summary>
+/// <summary>The status of an AutoNAT dial-back response (libp2p/specs autonat).</summary>
 public enum DialBackStatus
 {
-    /// <summary>It reached an address.</summary>
+    /// <summary>The server reached one of the addresses.</summary>
     Ok = 0,
 
-    /// <summary>It reached none.</summary>
+    /// <summary>The server reached none of the addresses.</summary>
     DialError = 100,
 
-    /// <summary>It does not dial any of these.</summary>
+    /// <summary>The server refused to dial the addresses.</summary>
     DialRefused = 101,
 
-    /// <summary>It could not read the request.</summary>
+    /// <summary>The request was malformed.</summary>
     BadRequest = 200,
 
-    /// <summary>It failed.</summary>
+    /// <summary>The server had an internal error.</summary>
     InternalError = 300,
 }
 
 /// <summary>
-/// What the answers of others say together (libp2p/specs autonat: more than three that agree). Each network counts once, with its
-/// last answer, so that one host with many names does not decide; a verdict stands until as many say otherwise and they are more.
-/// Immutable; answers are forgotten when they are old.
+/// The reachability derived from dial-back responses. More than three must agree (libp2p/specs autonat). Each network has one vote, its latest response, so one
+/// host with many peer ids cannot decide the result. The verdict changes only when the opposing votes reach the required count and are in the majority. Old
+/// votes expire. This type is immutable.
 /// </summary>
 public sealed record ReachabilityState
 {
     private const int MaxVotes = 32;
 
-    /// <summary>Nobody answered yet.</summary>
-    /// <param name="needed">How many must agree for a verdict.</param>
-    /// <param name="maxAge">How long an answer counts.</param>
+    /// <summary>Creates a state with no votes.</summary>
+    /// <param name="needed">The number of votes that must agree for a verdict.</param>
+    /// <param name="maxAge">The time after which a vote expires.</param>
     public ReachabilityState(int needed, TimeSpan maxAge)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(needed);
@@ -52,24 +52,24 @@ public sealed record ReachabilityState
         MaxAge = maxAge;
     }
 
-    /// <summary>How many must agree for a verdict.</summary>
+    /// <summary>The number of votes that must agree for a verdict.</summary>
     public int Needed { get; }
 
-    /// <summary>How long an answer counts.</summary>
+    /// <summary>The time after which a vote expires.</summary>
     public TimeSpan MaxAge { get; }
 
-    /// <summary>What the answers say together.</summary>
+    /// <summary>The reachability derived from the votes.</summary>
     public Reachability Verdict { get; private init; }
 
-    /// <summary>How many answers stand behind the verdict more than against it.</summary>
+    /// <summary>The number of votes for the verdict minus the number of votes against it.</summary>
     public int Confidence { get; private init; }
 
     private IReadOnlyList<(string Voter, bool Reached, DateTimeOffset At)> Votes { get; init; } = [];
 
-    /// <summary>Counts one answer.</summary>
-    /// <param name="voter">The network that the server is in.</param>
-    /// <param name="reached">True for <see cref="DialBackStatus.Ok"/>, false for <see cref="DialBackStatus.DialError"/>; others are no answer.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Returns a new state that includes one more vote.</summary>
+    /// <param name="voter">The network of the server that responded.</param>
+    /// <param name="reached">True for <see cref="DialBackStatus.Ok"/>, false for <see cref="DialBackStatus.DialError"/>. Other statuses are not votes.</param>
+    /// <param name="now">The current time.</param>
     public ReachabilityState Observe(string voter, bool reached, DateTimeOffset now)
     {
         (string, bool, DateTimeOffset)[] votes = [(voter, reached, now), .. Votes.Where(v => v.Voter != voter && now - v.At < MaxAge).Take(MaxVotes - 1)];

@@ -2,53 +2,53 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.ContentRouting;
 
-/// <summary>A peer and where it can be reached.</summary>
+/// <summary>A peer id and the peer's addresses.</summary>
 public sealed record PeerAddresses(PeerId Peer, IReadOnlyList<Multiaddr> Addresses);
 
-/// <summary>Validates and chooses between DHT records of one namespace (<c>/{namespace}/…</c>); pure.</summary>
+/// <summary>Validates the DHT records of one namespace (<c>/{namespace}/…</c>) and selects the best one. Implementations must have no side effects.</summary>
 public interface IRecordValidator
 {
-    /// <summary>True when the value is good for the key.</summary>
+    /// <summary>Returns whether the value is valid for the key.</summary>
     bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
-    /// <summary>The index of the best of several valid values (deterministic).</summary>
+    /// <summary>Returns the index of the best of several valid values. The choice must be deterministic.</summary>
     int Select(ReadOnlySpan<byte> key, IReadOnlyList<ReadOnlyMemory<byte>> values);
 }
 
-/// <summary>The distributed hash table: who provides a key, where a peer is, small signed records.</summary>
+/// <summary>The distributed hash table (DHT), which finds the providers of a key, finds peer addresses, and stores small signed records.</summary>
 public interface IContentRouting
 {
     /// <summary>
-    /// Announces to the k closest peers that this peer provides <paramref name="multihash"/> (34 bytes, sha2-256), and keeps announcing.
-    /// Returns how many took it.
+    /// Announces to the k closest peers that this peer provides <paramref name="multihash"/> (34 bytes, sha2-256), and republishes the announcement
+    /// periodically. Returns the number of peers that accepted it.
     /// </summary>
     Task<int> ProvideAsync(ReadOnlyMemory<byte> multihash, CancellationToken cancellationToken = default);
 
-    /// <summary>Stops announcing.</summary>
+    /// <summary>Stops republishing the provider record for a key.</summary>
     void Unprovide(ReadOnlyMemory<byte> multihash);
 
     /// <summary>
-    /// Providers as they are found, each once, this peer itself included when it provides; ends when the query ends or
-    /// <paramref name="limit"/> is reached.
+    /// Yields each provider once as it is found, including this peer if it provides the key. Completes when the query ends or <paramref name="limit"/> is
+    /// reached.
     /// </summary>
     IAsyncEnumerable<PeerAddresses> FindProvidersAsync(ReadOnlyMemory<byte> multihash, int limit, CancellationToken cancellationToken = default);
 
-    /// <summary>Stores a record at the k closest peers and here. Returns how many others took it.</summary>
-    /// <exception cref="ArgumentException">The namespace has no validator or the value is refused by it.</exception>
+    /// <summary>Stores a record locally and on the k closest peers. Returns the number of remote peers that accepted it.</summary>
+    /// <exception cref="ArgumentException">The namespace has no validator, or the validator rejected the value.</exception>
     Task<int> PutValueAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
-    /// <summary>The best valid value found, or null.</summary>
+    /// <summary>Returns the best valid value for a key, or null if none is found.</summary>
     Task<ReadOnlyMemory<byte>?> GetValueAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Valid values as they are found, each better than the one before, so that whoever is content with a first one need
-    /// not wait; the last is what <see cref="GetValueAsync"/> returns. Ends when the query ends.
+    /// Yields valid values as they are found, each better than the previous one, so that a caller can use an early value without waiting. The last value is the
+    /// result of <see cref="GetValueAsync"/>. Completes when the query ends.
     /// </summary>
     IAsyncEnumerable<ReadOnlyMemory<byte>> SearchValueAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default);
 
-    /// <summary>A peer's addresses, or null when nobody knows it.</summary>
+    /// <summary>Returns a peer's addresses, or null if the peer is not found.</summary>
     Task<PeerAddresses?> FindPeerAsync(PeerId peer, CancellationToken cancellationToken = default);
 
-    /// <summary>Peers in the routing table.</summary>
+    /// <summary>The number of peers in the routing table.</summary>
     int RoutingTableSize { get; }
 }

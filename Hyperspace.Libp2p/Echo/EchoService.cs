@@ -5,12 +5,12 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Libp2p.Echo;
 
 /// <summary>
-/// Echo, for diagnosis: what comes in goes out again until the remote closes its writing side; then this side closes too.
-/// No specification has it; js-libp2p's examples have the like.
+/// A diagnostic echo protocol. The server sends back every byte until the remote peer closes its write side, then closes its own. The protocol has no
+/// specification; js-libp2p's examples include a similar one.
 /// </summary>
 public sealed class EchoService
 {
-    /// <summary>The protocol's name.</summary>
+    /// <summary>The protocol id.</summary>
     public const string Protocol = "/hyperspace/echo/1.0.0";
 
     private const int Chunk = 64 * 1024;
@@ -18,7 +18,7 @@ public sealed class EchoService
     private readonly ISwitch _switch;
     private readonly TimeProvider _time;
 
-    /// <summary>Serves echoes on <paramref name="peers"/>.</summary>
+    /// <summary>Creates the service and registers its protocol handler on <paramref name="peers"/>.</summary>
     public EchoService(ISwitch peers, TimeProvider? time = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
@@ -28,15 +28,15 @@ public sealed class EchoService
     }
 
     /// <summary>
-    /// Sends random bytes over one new stream and waits until all of them came back, <paramref name="rounds"/> times; then
-    /// closes the writing side and waits for the remote to close its own.
+    /// Sends random bytes over a new stream and waits for the echo, <paramref name="rounds"/> times. Then closes the write side and waits for the remote peer
+    /// to close its own.
     /// </summary>
-    /// <param name="peer">Who echoes.</param>
-    /// <param name="bytes">Bytes per round; none is fine.</param>
-    /// <param name="rounds">Round trips, one after the other.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <returns>What each round took.</returns>
-    /// <exception cref="IOException">The peer cannot be reached, or sent other bytes, fewer or more.</exception>
+    /// <param name="peer">The peer that echoes the bytes.</param>
+    /// <param name="bytes">The number of bytes per round. May be 0.</param>
+    /// <param name="rounds">The number of sequential round trips.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>The duration of each round trip.</returns>
+    /// <exception cref="IOException">The peer is unreachable, or the echo differs from the sent data in content or length.</exception>
     public async Task<IReadOnlyList<TimeSpan>> EchoAsync(PeerId peer, int bytes, int rounds = 1, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
@@ -48,7 +48,7 @@ public sealed class EchoService
         }
         catch
         {
-            // Whoever echoes has no more to send for.
+            // Reset the stream so that the remote peer stops echoing.
             stream.Reset();
             throw;
         }
@@ -62,7 +62,7 @@ public sealed class EchoService
         {
             var start = _time.GetTimestamp();
 
-            // Both at once: a window that is full on both sides would stop whoever only writes.
+            // Read and write concurrently. Writing alone would deadlock once the windows are full in both directions.
             var coming = ReadBackAsync(stream, sent, cancellationToken);
             await stream.WriteAsync(sent, cancellationToken).ConfigureAwait(false);
             if (round == rounds)
@@ -76,7 +76,7 @@ public sealed class EchoService
 
         return await stream.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) == 0
             ? took
-            : throw new IOException($"{stream.RemotePeer} sent back more than it was sent.");
+            : throw new IOException($"Echo failed: {stream.RemotePeer} returned more bytes than were sent.");
     }
 
     private static async Task ReadBackAsync(IPeerStream stream, ReadOnlyMemory<byte> sent, CancellationToken cancellationToken)
@@ -89,12 +89,12 @@ public sealed class EchoService
                 var count = await stream.ReadAsync(buffer.AsMemory(0, Math.Min(Chunk, sent.Length - read)), cancellationToken).ConfigureAwait(false);
                 if (count == 0)
                 {
-                    throw new IOException($"{stream.RemotePeer} sent {read} of {sent.Length} bytes back.");
+                    throw new IOException($"Echo failed: {stream.RemotePeer} returned only {read} of {sent.Length} bytes.");
                 }
 
                 if (!buffer.AsSpan(0, count).SequenceEqual(sent.Span.Slice(read, count)))
                 {
-                    throw new IOException($"{stream.RemotePeer} sent other bytes back.");
+                    throw new IOException($"Echo failed: {stream.RemotePeer} returned different bytes than were sent.");
                 }
 
                 read += count;

@@ -3,21 +3,21 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>An author whose signature held once: id and imported key, so that neither is built again for each message.</summary>
+/// <summary>The peer id and imported public key of an author with a verified signature. Cached so that neither is rebuilt for each message.</summary>
 internal sealed record Author(PeerId Peer, PublicKey Key)
 {
-    /// <summary>The holder of a key pair.</summary>
+    /// <summary>Creates the author for a key pair.</summary>
     public static Author Of(KeyPair keys) => new(keys.PeerId, keys.PublicKey);
 }
 
-/// <summary>Known authors by their <c>from</c> bytes; bounded, thread-safe.</summary>
+/// <summary>A bounded, thread-safe cache of authors, keyed by their <c>from</c> bytes.</summary>
 internal sealed class AuthorCache
 {
     private const int Capacity = 4096;
     private readonly ConcurrentDictionary<byte[], Author> _authors = new(BytesComparer.Instance);
     private int _count;
 
-    /// <summary>The author of these <c>from</c> bytes, or null when they are no Ed25519 peer id.</summary>
+    /// <summary>Returns the author for the <c>from</c> bytes, or null if they are not an Ed25519 peer id.</summary>
     public Author? Find(ReadOnlySpan<byte> from, out bool known)
     {
         known = _authors.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(from, out var author);
@@ -37,10 +37,10 @@ internal sealed class AuthorCache
         }
     }
 
-    /// <summary>Remembers an author; called only after a signature held, so that forgeries cannot push out the real ones.</summary>
+    /// <summary>Caches an author. Call this only after verifying a signature, so that forged messages cannot evict real authors.</summary>
     public void Add(Author author)
     {
-        // Starting over is as good as any eviction here: a miss costs one key import.
+        // Clearing the cache is a good enough eviction policy, because a miss costs only one key import.
         if (Interlocked.Increment(ref _count) > Capacity)
         {
             _authors.Clear();
@@ -51,14 +51,14 @@ internal sealed class AuthorCache
     }
 }
 
-/// <summary>Topic names by their bytes, so that a stream's messages share one string; bounded, for one reader.</summary>
+/// <summary>A bounded table that interns topic names, so that the messages of a stream share one string per topic. Supports a single reader.</summary>
 internal sealed class TopicTable
 {
     private const int Capacity = 512;
     private static readonly System.Text.UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
     private readonly Dictionary<byte[], string> _topics = new(BytesComparer.Instance);
 
-    /// <summary>The topic's name, or null when the bytes are not UTF-8.</summary>
+    /// <summary>Returns the topic name, or null if the bytes are not valid UTF-8.</summary>
     public string? Find(ReadOnlySpan<byte> utf8)
     {
         var lookup = _topics.GetAlternateLookup<ReadOnlySpan<byte>>();

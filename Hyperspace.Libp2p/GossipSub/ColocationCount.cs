@@ -4,8 +4,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// How many peers come from one address (P6). IPv6 counts by /64, which one host has to itself; IPv4 mapped into IPv6
-/// counts as IPv4.
+/// Counts the peers per IP address for the IP colocation factor (P6). IPv6 addresses are grouped by /64, which one host can own entirely. IPv4-mapped IPv6
+/// addresses count as IPv4.
 /// </summary>
 internal sealed class ColocationCount(int threshold, IReadOnlyList<IPNetwork> whitelist)
 {
@@ -40,7 +40,7 @@ internal sealed class ColocationCount(int threshold, IReadOnlyList<IPNetwork> wh
         peer.Changed();
     }
 
-    /// <summary>The sum over the peer's addresses of the squares of the peers over the threshold.</summary>
+    /// <summary>Returns the P6 value: for each of the peer's addresses, the square of the number of peers above the threshold, summed.</summary>
     public double SurplusOf(PeerScoreRecord peer)
     {
         var sum = 0.0;
@@ -65,7 +65,7 @@ internal sealed class ColocationCount(int threshold, IReadOnlyList<IPNetwork> wh
         Changed(peers);
     }
 
-    /// <summary>One more or one less weighs on all who share the address.</summary>
+    /// <summary>Invalidates the cached scores of all peers that share an address, after a peer is added or removed.</summary>
     private void Changed(HashSet<PeerScoreRecord> peers)
     {
         if (peers.Count < threshold)
@@ -79,7 +79,7 @@ internal sealed class ColocationCount(int threshold, IReadOnlyList<IPNetwork> wh
         }
     }
 
-    /// <summary>The address as it is counted; null when it is not.</summary>
+    /// <summary>Returns the address group that an address is counted under, or null if the address is whitelisted.</summary>
     private IPAddress? Counted(IPAddress address)
     {
         address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;

@@ -1,37 +1,37 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>What the router wants done.</summary>
+/// <summary>The kinds of action that the router can request.</summary>
 internal enum GossipEffectKind : byte
 {
     /// <summary>Send <see cref="GossipEffect.Message"/> to <see cref="GossipEffect.Peer"/>.</summary>
     SendMessage,
 
-    /// <summary>Send <see cref="GossipEffect.Control"/> to <see cref="GossipEffect.Peer"/>; it goes before messages that wait.</summary>
+    /// <summary>Send <see cref="GossipEffect.Control"/> to <see cref="GossipEffect.Peer"/>, ahead of any queued messages.</summary>
     SendControl,
 
-    /// <summary>Hand <see cref="GossipEffect.Message"/>, brought by <see cref="GossipEffect.Peer"/>, to this peer's subscribers.</summary>
+    /// <summary>Deliver <see cref="GossipEffect.Message"/>, received from <see cref="GossipEffect.Peer"/>, to the local subscribers.</summary>
     Deliver,
 
     /// <summary>
-    /// Have <see cref="GossipEffect.Message"/>, brought by <see cref="GossipEffect.Peer"/>, judged, and report with
+    /// Validate <see cref="GossipEffect.Message"/>, received from <see cref="GossipEffect.Peer"/>, and report the result to
     /// <see cref="GossipSubRouter.Validated"/>.
     /// </summary>
     Validate,
 
     /// <summary>
-    /// Connect to <see cref="GossipEffect.Peer"/>: a direct peer, or one that a PRUNE introduced with
-    /// <see cref="GossipEffect.SignedRecord"/>, which nobody has verified yet.
+    /// Connect to <see cref="GossipEffect.Peer"/>, which is a direct peer or was received through peer exchange in a PRUNE.
+    /// <see cref="GossipEffect.SignedRecord"/> is not yet verified.
     /// </summary>
     Connect,
 }
 
-/// <summary>One effect; a struct in a reused list, so that a forwarded message costs no garbage.</summary>
+/// <summary>An action requested by the router. Effects are structs in a reused list, so forwarding a message does not allocate.</summary>
 internal readonly record struct GossipEffect(GossipEffectKind Kind, PeerId Peer, SignedMessage? Message, GossipRpc? Control, byte[]? SignedRecord = null);
 
-/// <summary>The protocol that a peer speaks.</summary>
+/// <summary>The pubsub protocol version that a peer uses.</summary>
 internal enum GossipSubVersion : byte
 {
-    /// <summary><c>/floodsub/1.0.0</c>: gets every message of its topics, never joins a mesh.</summary>
+    /// <summary><c>/floodsub/1.0.0</c>: the peer receives every message of its topics and never joins a mesh.</summary>
     Floodsub,
 
     /// <summary><c>/meshsub/1.0.0</c>: PRUNE without backoff.</summary>
@@ -40,16 +40,16 @@ internal enum GossipSubVersion : byte
     /// <summary><c>/meshsub/1.1.0</c>.</summary>
     V11,
 
-    /// <summary><c>/meshsub/1.2.0</c>: IDONTWANT.</summary>
+    /// <summary><c>/meshsub/1.2.0</c>: adds IDONTWANT.</summary>
     V12,
 }
 
-/// <summary>The protocol ids, best first.</summary>
+/// <summary>The pubsub protocol ids, in order of preference.</summary>
 internal static class GossipSubProtocol
 {
     public static readonly IReadOnlyList<string> Ids = ["/meshsub/1.2.0", "/meshsub/1.1.0", "/meshsub/1.0.0", "/floodsub/1.0.0"];
 
-    /// <summary>The version that an id stands for; null for any other protocol.</summary>
+    /// <summary>Returns the version for a protocol id, or null if the id is not a pubsub protocol.</summary>
     public static GossipSubVersion? VersionOf(string protocol) =>
         protocol switch
         {

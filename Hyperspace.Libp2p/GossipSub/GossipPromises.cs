@@ -1,11 +1,11 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>Answers to IWANT that peers owe: one id of each batch, chosen at random, as go and js do.</summary>
+/// <summary>Tracks outstanding IWANT promises. As in go-libp2p and js-libp2p, one random message id is tracked per IWANT request.</summary>
 internal sealed class GossipPromises
 {
     private readonly Dictionary<MessageKey, List<(PeerId Peer, long Deadline)>> _owed = [];
 
-    /// <summary>Messages that somebody owes.</summary>
+    /// <summary>The number of messages with an outstanding promise.</summary>
     public int Count => _owed.Count;
 
     public void Add(MessageKey key, PeerId peer, long deadline)
@@ -21,7 +21,7 @@ internal sealed class GossipPromises
         }
     }
 
-    /// <summary>The message came, from whomever: nobody owes it any more.</summary>
+    /// <summary>Clears all promises for a message after it arrives from any peer.</summary>
     public void Fulfil(MessageKey key)
     {
         if (_owed.Count > 0)
@@ -30,7 +30,7 @@ internal sealed class GossipPromises
         }
     }
 
-    /// <summary>Takes out what is overdue and reports each debtor.</summary>
+    /// <summary>Removes overdue promises and reports each peer that broke one.</summary>
     public void CollectBroken(long now, Action<PeerId> broken)
     {
         foreach (var (key, debtors) in _owed)

@@ -1,20 +1,20 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>A peer joins or leaves a topic.</summary>
+/// <summary>A notification that a peer subscribed to or unsubscribed from a topic.</summary>
 internal readonly record struct TopicSubscription(string Topic, bool Subscribe);
 
-/// <summary>IHAVE: ids of recent messages of a topic.</summary>
+/// <summary>An IHAVE control message: the ids of a topic's recent messages.</summary>
 internal readonly record struct IHave(string Topic, IReadOnlyList<ReadOnlyMemory<byte>> Ids);
 
-/// <summary>A peer that a PRUNE introduces, with the record of its addresses that it signed (an envelope), if there is one.</summary>
+/// <summary>A peer offered through peer exchange (PX) in a PRUNE, with its signed peer record (an envelope) if available.</summary>
 internal readonly record struct PxPeer(PeerId Peer, byte[]? SignedRecord);
 
-/// <summary>PRUNE with its backoff in seconds (null before v1.1) and the peers that it introduces.</summary>
+/// <summary>A PRUNE control message, with its backoff in seconds (null before v1.1) and its peer exchange (PX) peers.</summary>
 internal readonly record struct Prune(string Topic, ulong? BackoffSeconds, IReadOnlyList<PxPeer>? Peers = null);
 
 /// <summary>
-/// One RPC <c>{subscriptions=1, messages=2, control=3{ihave=1, iwant=2, graft=3, prune=4, idontwant=5}}</c>. Lists are null when empty.
-/// Fields of later versions are read over.
+/// A GossipSub RPC: <c>{subscriptions=1, messages=2, control=3{ihave=1, iwant=2, graft=3, prune=4, idontwant=5}}</c>. Lists are null when empty. Fields from
+/// later protocol versions are skipped.
 /// </summary>
 internal sealed class GossipRpc
 {
@@ -32,10 +32,10 @@ internal sealed class GossipRpc
 
     public List<ReadOnlyMemory<byte>>? IDontWant { get; set; }
 
-    /// <summary>The remote sent more items than the limits allow; those beyond were not read.</summary>
+    /// <summary>Whether the remote peer sent more items than the limits allow. The excess items were not read.</summary>
     public bool Excessive { get; set; }
 
-    /// <summary>There is something in it besides messages.</summary>
+    /// <summary>Whether the RPC contains subscriptions or control messages.</summary>
     public bool HasControl =>
         Subscriptions is not null || IHave is not null || IWant is not null || Graft is not null || Prune is not null || IDontWant is not null;
 }

@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal static partial class GossipRpcCodec
 {
-    /// <summary>Length prefix and header of an RPC that carries just this message; the message's bytes follow them.</summary>
+    /// <summary>Writes the length prefix and header of an RPC that contains only this message. The caller appends the message bytes.</summary>
     public static int WriteMessageHeader(Span<byte> destination, SignedMessage message)
     {
         var length = message.Encoded.Length;
@@ -15,7 +15,7 @@ internal static partial class GossipRpcCodec
         return written + Varint.Write(destination[written..], (ulong)length);
     }
 
-    /// <summary>Writes all but the messages as length-prefixed RPCs of at most about <paramref name="maxSize"/> bytes each.</summary>
+    /// <summary>Encodes the subscriptions and control messages as length-prefixed RPCs of at most about <paramref name="maxSize"/> bytes each.</summary>
     public static List<byte[]> EncodeControl(GossipRpc rpc, int maxSize)
     {
         var frames = new List<byte[]>(1);

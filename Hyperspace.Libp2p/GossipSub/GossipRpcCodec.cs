@@ -1,14 +1,14 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Reads and writes RPCs. Written by hand, not generated: counts are capped while reading (a generated parser turns 4 MiB
-/// of two-byte items into millions of objects first), and a message is copied once and forwarded as it came.
+/// Encodes and decodes GossipSub RPCs. The codec is handwritten so that item counts are capped during parsing; a generated parser would first turn 4 MiB of
+/// two-byte items into millions of objects. Each message is copied once and forwarded unchanged.
 /// </summary>
 internal static partial class GossipRpcCodec
 {
     private const int MaxRecordLength = 8192;
 
-    /// <summary>Reads an RPC (without its length prefix); null when it is no protobuf.</summary>
+    /// <summary>Decodes an RPC without its length prefix. Returns null if the bytes are not valid protobuf.</summary>
     public static GossipRpc? Decode(ReadOnlySpan<byte> encoded, TopicTable topics, GossipSubParameters parameters)
     {
         var rpc = new GossipRpc();
@@ -121,7 +121,7 @@ internal static partial class GossipRpcCodec
             }
             else if (type == WireReader.LengthDelimited && field == 2)
             {
-                // Not excessive: an honest peer may announce thousands of ids for each of several topics.
+                // Excess ids are not penalized, because an honest peer may announce thousands of ids for each of several topics.
                 if (total < GossipSubLimits.MaxItems && bytes.Length is > 0 and <= GossipSubLimits.MaxIdLength)
                 {
                     total++;
@@ -138,7 +138,7 @@ internal static partial class GossipRpcCodec
         return !reader.Malformed;
     }
 
-    /// <summary>The ids (field 1) of an IWANT or IDONTWANT.</summary>
+    /// <summary>Reads the message ids (field 1) of an IWANT or IDONTWANT.</summary>
     private static bool ReadIds(List<ReadOnlyMemory<byte>> ids, ReadOnlySpan<byte> encoded)
     {
         var reader = new WireReader(encoded);
@@ -163,7 +163,7 @@ internal static partial class GossipRpcCodec
         var reader = new WireReader(encoded);
         while (reader.Next(out var field, out var type, out _, out var bytes))
         {
-            // A GRAFT may name several topics: each counts.
+            // A GRAFT may list several topics. Each counts toward the limit.
             if (field == 1 && type == WireReader.LengthDelimited && Room(rpc, rpc.Graft) && Topic(bytes, topics, maxTopicLength) is { } topic)
             {
                 (rpc.Graft ??= []).Add(topic);
@@ -228,18 +228,18 @@ internal static partial class GossipRpcCodec
 
         try
         {
-            // A record that is too large is as good as none.
+            // An oversized record is treated as absent.
             peers.Add(new PxPeer(PeerId.FromBytes(id), record.Length is > 0 and <= MaxRecordLength ? record.ToArray() : null));
         }
         catch (FormatException)
         {
-            // A peer of a key type that is not known here could not be dialled either.
+            // Skip the peer. A peer with an unsupported key type cannot be dialed anyway.
         }
 
         return !reader.Malformed;
     }
 
-    /// <summary>The topic's name; null when this peer would not take part in such a topic anyway.</summary>
+    /// <summary>Returns the topic name, or null if it is empty, too long or not valid UTF-8.</summary>
     private static string? Topic(ReadOnlySpan<byte> utf8, TopicTable topics, int maxLength) =>
         utf8.Length == 0 || utf8.Length > maxLength ? null : topics.Find(utf8);
 }

@@ -1,74 +1,74 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>What gossip reads, holds and does for one peer, and in all.</summary>
+/// <summary>Per-peer and global resource limits for GossipSub.</summary>
 public static class GossipSubLimits
 {
-    /// <summary>Largest RPC that is read, in bytes: it is held whole, and may have several messages.</summary>
+    /// <summary>The maximum size of an inbound RPC, in bytes. An RPC is buffered in full and may contain several messages.</summary>
     public const int MaxRpcSize = 4 << 20;
 
-    /// <summary>Largest control RPC that is sent, in bytes; larger ones are split.</summary>
+    /// <summary>The maximum size of an outbound control RPC, in bytes. Larger RPCs are split.</summary>
     public const int MaxControlRpcSize = 512 << 10;
 
-    /// <summary>Bytes of messages that wait for one slow peer; beyond that, messages to it are dropped and counted.</summary>
+    /// <summary>The maximum number of message bytes queued for one slow peer. Further messages to that peer are dropped and counted.</summary>
     public const int MaxQueuedBytes = 16 << 20;
 
-    /// <summary>Messages that wait for one handler.</summary>
+    /// <summary>The maximum number of messages queued for one handler.</summary>
     public const int MaxQueuedDeliveries = 4096;
 
-    /// <summary>How long a full queue holds back whoever fills it (a reader, a publisher) before messages are dropped.</summary>
+    /// <summary>The maximum time that a reader or publisher waits on a full queue before messages are dropped.</summary>
     public static readonly TimeSpan QueueTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Asynchronous validators that run at once; beyond that, whoever brings messages waits.</summary>
+    /// <summary>The maximum number of concurrent asynchronous validations. At the limit, readers and publishers wait.</summary>
     public const int MaxConcurrentValidations = 64;
 
-    /// <summary>Time that an asynchronous validator has.</summary>
+    /// <summary>The timeout for an asynchronous validator.</summary>
     public static readonly TimeSpan ValidationTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Time in which a peer that was introduced by PX, or a direct peer, must be reached.</summary>
+    /// <summary>The timeout for connecting to a direct peer or a peer exchange (PX) peer.</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Such peers that are dialled at once; further ones are not dialled.</summary>
+    /// <summary>The maximum number of concurrent dials to direct and peer exchange (PX) peers. Further dials are skipped.</summary>
     public const int MaxConcurrentConnects = 16;
 
-    /// <summary>Bytes of messages kept for IWANT; the oldest go first.</summary>
+    /// <summary>The maximum number of message bytes cached for IWANT requests. The oldest messages are evicted first.</summary>
     public const long MaxHistoryBytes = 64 << 20;
 
-    /// <summary>Longest backoff that a remote can impose: it may not keep this peer out of its mesh for good.</summary>
+    /// <summary>The maximum PRUNE backoff that a remote peer can impose, so that it cannot exclude this peer from its mesh permanently.</summary>
     public static readonly TimeSpan MaxBackoff = TimeSpan.FromHours(1);
 
-    /// <summary>Ids per IHAVE sent, and ids that one peer can make this peer ask for in a heartbeat; go-libp2p-pubsub's.</summary>
+    /// <summary>The maximum number of ids per outbound IHAVE, and of ids requested from one peer per heartbeat. Matches go-libp2p-pubsub.</summary>
     public const int MaxIHaveLength = 5000;
 
-    /// <summary>IHAVE RPCs of one peer that are looked at in a heartbeat; go-libp2p-pubsub's.</summary>
+    /// <summary>The maximum number of IHAVE RPCs processed per peer per heartbeat. Matches go-libp2p-pubsub.</summary>
     public const int MaxIHaveMessages = 10;
 
-    /// <summary>Introduced peers that are dialled in a heartbeat, whoever introduces them.</summary>
+    /// <summary>The maximum total number of peer exchange (PX) peers dialed per heartbeat.</summary>
     public const int MaxPxConnects = 16;
 
-    /// <summary>Ids that one peer may refuse in a heartbeat; further ones are not heard.</summary>
+    /// <summary>The maximum number of IDONTWANT ids accepted per peer per heartbeat. Further ids are ignored.</summary>
     public const int MaxIDontWantIds = 512;
 
-    /// <summary>Largest payload of a message, in bytes: each peer of the mesh forwards it to several others.</summary>
+    /// <summary>The maximum payload size of a message, in bytes. Each mesh peer forwards the payload to several other peers.</summary>
     public const int MaxMessageSize = 1 << 20;
 
-    /// <summary>Longest topic name, in bytes of UTF-8.</summary>
+    /// <summary>The maximum length of a topic name, in UTF-8 bytes.</summary>
     public const int MaxTopicLength = 256;
 
-    /// <summary>Topics that one peer may subscribe to; further ones are not recorded.</summary>
+    /// <summary>The maximum number of subscriptions recorded per peer. Further subscriptions are ignored.</summary>
     public const int MaxTopicsPerPeer = 2048;
 
-    /// <summary>Streams that one peer may have open: it needs one, and another while it replaces it.</summary>
+    /// <summary>The maximum number of inbound streams per peer. A peer needs one stream, plus a second while it replaces the first.</summary>
     public const int MaxInboundStreams = 4;
 
-    /// <summary>Items of each kind that are read from one RPC.</summary>
+    /// <summary>The maximum number of items of each kind read from one RPC.</summary>
     public const int MaxItems = 5000;
 
-    /// <summary>Longest message id, in bytes.</summary>
+    /// <summary>The maximum length of a message id, in bytes.</summary>
     public const int MaxIdLength = 128;
 
-    /// <summary>Introduced peers that are read from one RPC: each costs the reading of a key.</summary>
+    /// <summary>The maximum number of peer exchange (PX) peers read from one RPC. Each requires parsing a key.</summary>
     public const int MaxPxPeers = 64;
 
-    /// <summary>Bytes of control RPCs that wait for one slow peer, besides <see cref="MaxQueuedBytes"/> of messages.</summary>
+    /// <summary>The maximum number of control RPC bytes queued for one slow peer, in addition to <see cref="MaxQueuedBytes"/> of messages.</summary>
     public const int MaxQueuedControlBytes = 4 << 20;
 }

@@ -2,19 +2,19 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>Options of <see cref="GossipSubService"/>.</summary>
+/// <summary>Options for <see cref="GossipSubService"/>.</summary>
 public sealed record GossipSubOptions
 {
-    /// <summary>Parameters of the protocol.</summary>
+    /// <summary>The protocol parameters.</summary>
     public GossipSubParameters Parameters { get; init; } = new();
 
-    /// <summary>The clock.</summary>
+    /// <summary>The time provider.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
-    /// <summary>Seed of the choices that the router makes at random; null takes one from the operating system.</summary>
+    /// <summary>The seed for the router's random choices, or null to use a seed from the operating system.</summary>
     public int? RandomSeed { get; init; }
 
-    /// <summary>Where to log.</summary>
+    /// <summary>The logger, or null to disable logging.</summary>
     public ILogger? Logger { get; init; }
 
     /// <inheritdoc cref="GossipSubLimits.MaxRpcSize"/>
@@ -38,7 +38,7 @@ public sealed record GossipSubOptions
     /// <inheritdoc cref="GossipSubLimits.ValidationTimeout"/>
     public TimeSpan ValidationTimeout { get; init; } = GossipSubLimits.ValidationTimeout;
 
-    /// <summary>Threads that check the signatures of one peer's messages at once.</summary>
+    /// <summary>The maximum number of threads that verify one peer's message signatures in parallel.</summary>
     public int MaxVerifyParallelism { get; init; } = Math.Min(8, Environment.ProcessorCount);
 
     /// <inheritdoc cref="GossipSubLimits.ConnectTimeout"/>
@@ -47,6 +47,6 @@ public sealed record GossipSubOptions
     /// <inheritdoc cref="GossipSubLimits.MaxConcurrentConnects"/>
     public int MaxConcurrentConnects { get; init; } = GossipSubLimits.MaxConcurrentConnects;
 
-    /// <summary>Wait before a broken outbound stream is opened again; doubles up to 32 times.</summary>
+    /// <summary>The initial delay before reopening a failed outbound stream. The delay doubles after each failure, up to 32 times this value.</summary>
     public TimeSpan ReopenDelay { get; init; } = TimeSpan.FromMilliseconds(500);
 }

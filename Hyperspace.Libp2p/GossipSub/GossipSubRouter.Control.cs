@@ -87,7 +87,7 @@ internal sealed partial class GossipSubRouter
     {
         foreach (var name in topics ?? [])
         {
-            // Unknown topics get no answer: else a spammer would make this peer send (v1.1 spam protection).
+            // Ignore unknown topics, so that a spammer cannot make this peer send responses (v1.1 spam protection).
             if (!_topics.TryGetValue(name, out var topic) || !topic.Joined || topic.Mesh.Contains(peer))
             {
                 continue;
@@ -127,7 +127,7 @@ internal sealed partial class GossipSubRouter
                 continue;
             }
 
-            // Before the mesh is left: what the peer owes there must not make its introductions look better or worse.
+            // Read the score before leaving the mesh, so that the resulting score change does not affect whether PX is accepted.
             var trusted = peer.Score >= _parameters.Score.AcceptPxThreshold;
             LeaveMesh(topic, peer);
             var backoff = prune.BackoffSeconds is { } seconds and > 0
@@ -141,7 +141,7 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>Has some of the introduced peers dialled, as far as this heartbeat's share goes.</summary>
+    /// <summary>Requests connections to a random subset of the peer exchange (PX) peers, within this heartbeat's limit.</summary>
     private void Connect(IReadOnlyList<PxPeer> introduced, List<GossipEffect> effects)
     {
         var candidates = introduced.Where(p => p.Peer != _local && !_peers.ContainsKey(p.Peer)).DistinctBy(static p => p.Peer).ToList();

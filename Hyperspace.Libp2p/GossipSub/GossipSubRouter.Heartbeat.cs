@@ -4,7 +4,9 @@ internal sealed partial class GossipSubRouter
 {
     private const int BackoffSweepTicks = 15;
 
-    /// <summary>Once per <see cref="GossipSubParameters.HeartbeatInterval"/>: mends the meshes, announces by IHAVE, ages caches and scores.</summary>
+    /// <summary>
+    /// Maintains the meshes, emits IHAVE gossip, and ages the caches and scores. Call this once per <see cref="GossipSubParameters.HeartbeatInterval"/>.
+    /// </summary>
     public void Heartbeat(long now, List<GossipEffect> effects)
     {
         _ticks++;
@@ -121,7 +123,7 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>Announces the topic's recent messages to some peers that do not get them pushed.</summary>
+    /// <summary>Sends IHAVE for the topic's recent messages to some of the peers outside the mesh or fanout.</summary>
     private void Gossip(TopicState topic, List<PeerState> pushed)
     {
         _scratch.Clear();
@@ -152,7 +154,7 @@ internal sealed partial class GossipSubRouter
             var announced = ids;
             if (ids.Count > _parameters.MaxIHaveLength)
             {
-                // Each peer hears of a different part, so that together they cover all.
+                // Each peer receives a different random subset, so that together they cover all ids.
                 announced = [.. ids];
                 Choose(announced, _parameters.MaxIHaveLength);
             }
@@ -162,8 +164,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Leaves so many of the candidates, at random, but nobody twice before all have had their turn: a message is announced
-    /// for a few heartbeats only, and who is left out in all of them never hears of it.
+    /// Reduces the candidates to a random subset, preferring peers not yet selected in the current round. A message is announced for only a few heartbeats, so
+    /// a peer skipped in all of them would never receive its id.
     /// </summary>
     private void ChooseInTurn(TopicState topic, int count)
     {

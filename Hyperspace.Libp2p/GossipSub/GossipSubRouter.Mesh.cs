@@ -43,7 +43,9 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>Keeps the best <c>Dscore</c> and a random rest up to <c>D</c>, with <c>Dout</c> outbound ones among them if there are as many.</summary>
+    /// <summary>
+    /// Prunes the mesh to <c>D</c> peers: the <c>Dscore</c> highest-scoring peers plus random peers, including <c>Dout</c> outbound peers if available.
+    /// </summary>
     private void ShrinkMesh(TopicState topic, long now)
     {
         var mesh = topic.Mesh;
@@ -62,7 +64,7 @@ internal sealed partial class GossipSubRouter
                 continue;
             }
 
-            // It takes the place of the last inbound peer that was to stay.
+            // The outbound peer replaces the last inbound peer that was selected to stay.
             var victim = ranked.FindLastIndex(_parameters.D - 1, p => !p.Outbound);
             if (victim < 0)
             {
@@ -107,7 +109,7 @@ internal sealed partial class GossipSubRouter
         peer.Meshes
         && peer.Score >= 0
         && !topic.Mesh.Contains(peer)
-        // One heartbeat of slack, so that the remote, whose clock started later, does not count it as early.
+        // Wait one extra heartbeat, because the remote peer's backoff started later and it could penalize the GRAFT as early.
         && (
             topic.Backoffs is null
             || !topic.Backoffs.TryGetValue(peer.Peer, out var until)
@@ -152,7 +154,7 @@ internal sealed partial class GossipSubRouter
         );
     }
 
-    /// <summary>Peers of the topic that are in good standing, chosen at random, for one that has to look for others (PX).</summary>
+    /// <summary>Selects random peers of the topic with a non-negative score to offer to a pruned peer (PX).</summary>
     private List<PxPeer>? Introduce(TopicState topic, PeerState to)
     {
         var candidates = topic.Subscribers.Where(p => p != to && p.Meshes && p.Score >= 0).ToList();

@@ -2,7 +2,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal sealed partial class GossipSubRouter
 {
-    /// <summary>Sends an own message (signed already) and keeps it for lazy pull. The effects name its receivers.</summary>
+    /// <summary>Publishes a signed local message and caches it for lazy pull. Adds one effect per recipient.</summary>
     public void Publish(SignedMessage message, long now, List<GossipEffect> effects)
     {
         _seen.Add(message.Key);
@@ -31,7 +31,7 @@ internal sealed partial class GossipSubRouter
         SendToFloodPeers(topic, message, null, effects);
     }
 
-    /// <summary>The mesh, made up to D while it is still forming, else the fanout.</summary>
+    /// <summary>Returns the mesh peers, topped up to D while the mesh is still forming, or the fanout peers if the topic is not joined.</summary>
     private List<PeerState> TargetsOf(TopicState topic, long now)
     {
         if (!topic.Joined)
@@ -55,7 +55,7 @@ internal sealed partial class GossipSubRouter
     private static void Send(PeerState peer, SignedMessage message, List<GossipEffect> effects) =>
         effects.Add(new GossipEffect(GossipEffectKind.SendMessage, peer.Peer, message, null));
 
-    /// <summary>Nothing says that the peer has the message: it is not the author's, and was not refused.</summary>
+    /// <summary>Returns whether the peer may still need the message: it is not the author and has not sent IDONTWANT for it.</summary>
     private bool Lacks(PeerState peer, SignedMessage message)
     {
         if (peer.Peer.Bytes.Span.SequenceEqual(message.From))
@@ -81,7 +81,7 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>Adds subscribers that may get own messages, chosen at random, until there are <paramref name="count"/>.</summary>
+    /// <summary>Adds random subscribers that meet the publish threshold until the list has <paramref name="count"/> peers.</summary>
     private void FillFrom(TopicState topic, List<PeerState> targets, int count)
     {
         if (targets.Count >= count)

@@ -2,7 +2,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal sealed partial class GossipSubRouter
 {
-    /// <summary>Handles an RPC; peers that were not added, and peers below the graylist threshold, are ignored.</summary>
+    /// <summary>Handles an inbound RPC. Ignores RPCs from unknown peers and from peers below the graylist threshold.</summary>
     public void Receive(PeerId from, GossipRpc rpc, long now, List<GossipEffect> effects)
     {
         if (!_peers.TryGetValue(from, out var peer) || peer.Score < _parameters.Score.GraylistThreshold)
@@ -20,7 +20,7 @@ internal sealed partial class GossipSubRouter
             OnSubscription(peer, subscription);
         }
 
-        // Before the messages, so that none of them is forwarded in vain.
+        // Process IDONTWANT before the messages to avoid forwarding any of them unnecessarily.
         OnIDontWant(peer, rpc.IDontWant);
         if (rpc.Messages is { } messages)
         {
@@ -41,7 +41,7 @@ internal sealed partial class GossipSubRouter
         Flush(effects);
     }
 
-    /// <summary>As <see cref="Receive"/> for an RPC of one message, without wrapping it.</summary>
+    /// <summary>Handles a single message like <see cref="Receive"/>, without wrapping it in an RPC.</summary>
     public void ReceiveMessage(PeerId from, SignedMessage message, long now, List<GossipEffect> effects)
     {
         if (_peers.TryGetValue(from, out var peer) && peer.Score >= _parameters.Score.GraylistThreshold)
@@ -51,7 +51,9 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>True when <see cref="Receive"/> would look at the message's signature: lets an adapter check it beforehand, on another thread.</summary>
+    /// <summary>
+    /// Returns whether <see cref="Receive"/> would verify the message's signature, so that the caller can verify it in advance on another thread.
+    /// </summary>
     public bool Wants(PeerId from, SignedMessage message) =>
         message.Authenticity == Authenticity.Unchecked
         && _peers.TryGetValue(from, out var peer)
@@ -61,14 +63,14 @@ internal sealed partial class GossipSubRouter
         && message.Data.Length <= _parameters.MaxMessageSize
         && !_seen.Contains(message.Key);
 
-    /// <summary>An RPC could not be decoded, or was over the size limit.</summary>
+    /// <summary>Penalizes a peer whose RPC was malformed or exceeded the size limit.</summary>
     public void ReceivedGarbage(PeerId from)
     {
         Rejected++;
         _score.Misbehaved(from);
     }
 
-    /// <summary>The verdict on a message that <see cref="GossipEffectKind.Validate"/> asked for.</summary>
+    /// <summary>Applies the validation result for a message from a <see cref="GossipEffectKind.Validate"/> effect.</summary>
     public void Validated(PeerId from, SignedMessage message, PubSub.Validation verdict, long now, List<GossipEffect> effects)
     {
         switch (verdict)
@@ -126,7 +128,7 @@ internal sealed partial class GossipSubRouter
     {
         if (!_topics.TryGetValue(message.Topic, out var topic) || !topic.Joined)
         {
-            // Nobody was promised that this peer relays topics that it does not subscribe to.
+            // This peer does not relay topics that it does not subscribe to.
             return;
         }
 
@@ -156,7 +158,7 @@ internal sealed partial class GossipSubRouter
             return;
         }
 
-        // Marked as seen only after the signature held: else a forgery could shut the real message out.
+        // Mark the message as seen only after verifying its signature. Otherwise a forgery could suppress the real message.
         if (message.Authenticate(_authors) != Authenticity.Valid)
         {
             RejectFrom(peer, topic);
@@ -178,8 +180,8 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// Tells the mesh at once, before any validator is asked, that a large message has come (IDONTWANT). Not before the
-    /// signature held: else a forgery would make the mesh withhold the real message.
+    /// Sends IDONTWANT to the mesh as soon as a large message arrives, before validation. The signature must already be verified, or a forgery could make the
+    /// mesh withhold the real message.
     /// </summary>
     private void Refuse(TopicState topic, PeerState bringer, SignedMessage message)
     {

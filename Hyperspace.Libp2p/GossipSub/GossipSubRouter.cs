@@ -3,10 +3,10 @@ using System.Net;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The GossipSub router as a state machine: events in, effects out, no socket, clock or thread. Time is any monotonic
-/// count of milliseconds; chance is the <see cref="Random"/> given, so a run can be repeated. Not thread-safe.
-/// The parts: membership here, own messages in <c>.Publish</c>, inbound RPCs in <c>.Receive</c> and <c>.Control</c>, the mesh
-/// in <c>.Mesh</c>, upkeep and gossip in <c>.Heartbeat</c>.
+/// The GossipSub router, implemented as a state machine that turns events into effects and uses no socket, clock or thread. Time is a monotonic millisecond
+/// count and randomness comes from the supplied <see cref="Random"/>, so runs are reproducible. This type is not thread-safe. This file handles peers and
+/// subscriptions. See <c>.Publish</c> for local messages, <c>.Receive</c> and <c>.Control</c> for inbound RPCs, <c>.Mesh</c> for the mesh, and
+/// <c>.Heartbeat</c> for maintenance and gossip.
 /// </summary>
 internal sealed partial class GossipSubRouter
 {
@@ -30,8 +30,8 @@ internal sealed partial class GossipSubRouter
     private int _pxConnects;
 
     /// <summary>
-    /// A router for <paramref name="local"/>. Topics for which <paramref name="needsValidation"/> says yes have their messages
-    /// judged by <see cref="GossipEffectKind.Validate"/>; <paramref name="signedRecordOf"/> finds what peers are introduced with (PX).
+    /// Creates a router for <paramref name="local"/>. Messages produce a <see cref="GossipEffectKind.Validate"/> effect if <paramref name="needsValidation"/>
+    /// returns true for their topic. <paramref name="signedRecordOf"/> returns a peer's signed peer record for peer exchange (PX).
     /// </summary>
     public GossipSubRouter(
         PeerId local,
@@ -62,19 +62,19 @@ internal sealed partial class GossipSubRouter
 
     public long Rejected { get; private set; }
 
-    /// <summary>Copies not sent because their receivers refused them.</summary>
+    /// <summary>The number of message copies not sent because the recipient sent IDONTWANT.</summary>
     public long Spared { get; private set; }
 
-    /// <summary>Topics that this peer subscribes to.</summary>
+    /// <summary>The topics that this peer subscribes to.</summary>
     public IReadOnlyCollection<string> Topics => _joined.ConvertAll(t => t.Name);
 
-    /// <summary>Topics that anything at all is remembered of.</summary>
+    /// <summary>The number of topics for which the router holds any state.</summary>
     internal int KnownTopics => _topics.Count;
 
     public IReadOnlyCollection<PeerId> SubscribersOf(string topic) =>
         _topics.TryGetValue(topic, out var state) ? [.. state.Subscribers.Select(p => p.Peer)] : [];
 
-    /// <summary>Topics that start so and that connected peers subscribe to, each with how many they are.</summary>
+    /// <summary>Returns the topics with the given prefix that connected peers subscribe to, with the subscriber count of each.</summary>
     public IReadOnlyDictionary<string, int> TopicsOfPeers(string prefix) =>
         _topics
             .Where(t => t.Value.Subscribers.Count > 0 && t.Key.StartsWith(prefix, StringComparison.Ordinal))
@@ -82,21 +82,21 @@ internal sealed partial class GossipSubRouter
 
     public IReadOnlyCollection<PeerId> MeshOf(string topic) => _topics.TryGetValue(topic, out var state) ? state.Mesh.ConvertAll(p => p.Peer) : [];
 
-    /// <summary>The peers of all meshes.</summary>
+    /// <summary>Returns the peers that are in at least one mesh.</summary>
     public IReadOnlySet<PeerId> MeshPeers() => _topics.Values.SelectMany(t => t.Mesh).Select(p => p.Peer).ToHashSet();
 
     internal IReadOnlyCollection<PeerId> FanoutOf(string topic) =>
         _topics.TryGetValue(topic, out var state) && state.Fanout is { } fanout ? fanout.ConvertAll(p => p.Peer) : [];
 
-    /// <summary>A connected peer's score; 0 for others.</summary>
+    /// <summary>Returns a peer's score, or 0 if the peer is not connected.</summary>
     public double ScoreOf(PeerId peer) => _peers.TryGetValue(peer, out var state) ? state.Score : 0;
 
-    /// <summary>Where each connected peer's score comes from.</summary>
+    /// <summary>Returns the score breakdown of each connected peer.</summary>
     public IReadOnlyList<PeerScoreBreakdown> Scores() => _score.Inspect();
 
     /// <summary>
-    /// A peer connected, from <paramref name="address"/> if that is known (P6): it is told this peer's topics. Known peers
-    /// keep their state.
+    /// Adds a connected peer and sends it this peer's subscriptions. <paramref name="address"/>, if known, is used for IP colocation scoring (P6). Has no
+    /// effect if the peer was already added.
     /// </summary>
     public void AddPeer(PeerId peer, GossipSubVersion version, bool outbound, List<GossipEffect> effects, IPAddress? address = null)
     {
@@ -110,7 +110,7 @@ internal sealed partial class GossipSubRouter
         Announce(state, effects);
     }
 
-    /// <summary>All addresses that the peer's connections come from, when they have changed.</summary>
+    /// <summary>Replaces the remote IP addresses recorded for a peer's connections.</summary>
     public void SetAddresses(PeerId peer, IEnumerable<IPAddress> addresses)
     {
         if (_peers.TryGetValue(peer, out var state))
@@ -120,8 +120,7 @@ internal sealed partial class GossipSubRouter
     }
 
     /// <summary>
-    /// The stream to a peer was opened again, and what was sent on the last one may be lost: tells it the topics and the meshes that it is
-    /// in, and the messages that it can still ask for.
+    /// Resends the subscriptions, GRAFTs and cached message ids after the stream to a peer is reopened, because data sent on the previous stream may be lost.
     /// </summary>
     public void Reopened(PeerId peer, List<GossipEffect> effects)
     {
@@ -158,7 +157,7 @@ internal sealed partial class GossipSubRouter
         Flush(effects);
     }
 
-    /// <summary>The last connection to a peer is gone.</summary>
+    /// <summary>Removes a peer after its last connection closes.</summary>
     public void RemovePeer(PeerId peer, long now)
     {
         if (!_peers.Remove(peer, out var state))
@@ -175,7 +174,7 @@ internal sealed partial class GossipSubRouter
             DropIfUnused(topic);
         }
 
-        // All joined topics: a peer may graft without having subscribed. The score settles what it owes there.
+        // Check all joined topics, because a peer can graft without subscribing. Disconnect below applies any mesh failure penalty.
         foreach (var topic in _joined)
         {
             topic.Mesh.Remove(state);
@@ -185,7 +184,7 @@ internal sealed partial class GossipSubRouter
         _score.Disconnect(state.ScoreRecord, now);
     }
 
-    /// <summary>Joins a topic: announces it, and grafts a mesh out of the fanout and the known subscribers.</summary>
+    /// <summary>Joins a topic: announces the subscription and builds a mesh from the fanout and the known subscribers.</summary>
     public void Subscribe(string topic, long now, List<GossipEffect> effects)
     {
         var state = Topic(topic);
@@ -214,7 +213,7 @@ internal sealed partial class GossipSubRouter
         Flush(effects);
     }
 
-    /// <summary>Leaves a topic: prunes the mesh with the short backoff and announces it.</summary>
+    /// <summary>Leaves a topic: prunes the mesh with the unsubscribe backoff and announces the change.</summary>
     public void Unsubscribe(string topic, long now, List<GossipEffect> effects)
     {
         if (!_topics.TryGetValue(topic, out var state) || !state.Joined)
@@ -258,7 +257,7 @@ internal sealed partial class GossipSubRouter
         }
     }
 
-    /// <summary>The control RPC that goes to a peer when the event at hand is done.</summary>
+    /// <summary>Returns the control RPC that is sent to a peer after the current event is processed, creating it if needed.</summary>
     private GossipRpc Pending(PeerState peer)
     {
         if (peer.Pending is null)
@@ -281,7 +280,7 @@ internal sealed partial class GossipSubRouter
         _pending.Clear();
     }
 
-    /// <summary>Leaves <paramref name="count"/> of the candidates, chosen at random, in random order.</summary>
+    /// <summary>Reduces the list to <paramref name="count"/> random candidates, in random order.</summary>
     private void Choose<T>(List<T> candidates, int count)
     {
         var keep = Math.Clamp(count, 0, candidates.Count);

@@ -13,7 +13,7 @@ public sealed partial class GossipSubService
         var inbox = new List<GossipEffect>();
         var peer = stream.RemotePeer;
 
-        // The remote's subscriptions may come before its Identify.
+        // The remote peer's subscriptions may arrive before Identify completes.
         AddPeer(peer, GossipSubProtocol.VersionOf(stream.Protocol) ?? GossipSubVersion.Floodsub);
         try
         {
@@ -22,7 +22,7 @@ public sealed partial class GossipSubService
                 Interlocked.Add(ref _bytesIn, batch.Bytes);
                 Receive(peer, batch, inbox);
 
-                // Also when the remote is gone meanwhile: these messages count as seen, so no other copy would be delivered.
+                // Deliver even if the remote peer has disconnected. These messages are marked as seen, so no other copy would be delivered.
                 await ValidateAndDeliverAsync(inbox, _stop.Token).ConfigureAwait(false);
                 if (batch.Failure is { } failure)
                 {
@@ -32,7 +32,7 @@ public sealed partial class GossipSubService
         }
         catch (InvalidDataException e)
         {
-            _options.Logger?.LogDebug("{Peer} broke the GossipSub framing: {Reason}", peer, e.Message);
+            _options.Logger?.LogDebug("Invalid GossipSub frame from {Peer}: {Reason}", peer, e.Message);
             lock (_gate)
             {
                 _router.ReceivedGarbage(peer);
@@ -51,7 +51,7 @@ public sealed partial class GossipSubService
 
     private void Receive(PeerId peer, InboundBatch batch, List<GossipEffect> inbox)
     {
-        // The costly part, done outside the lock and only for messages that are new.
+        // Signature verification is expensive, so it runs outside the lock and only for new messages.
         lock (_gate)
         {
             batch.SelectUnchecked(message => _router.Wants(peer, message));
@@ -76,7 +76,9 @@ public sealed partial class GossipSubService
         }
     }
 
-    /// <summary>Has messages judged, and then delivers them, waiting for handlers that fall behind (so the remote feels it), for a while.</summary>
+    /// <summary>
+    /// Validates messages and delivers the accepted ones. Waits a limited time for slow handlers, which applies backpressure to the remote peer.
+    /// </summary>
     private async ValueTask ValidateAndDeliverAsync(List<GossipEffect> inbox, CancellationToken cancellationToken)
     {
         var accepted = new List<PubSubMessage>(inbox.Count);
@@ -121,8 +123,8 @@ public sealed partial class GossipSubService
     }
 
     /// <summary>
-    /// Tells the router the verdict, which forwards the message. True when it is to be delivered: the very message that was judged, with
-    /// its validator's data.
+    /// Passes the validation result to the router, which forwards an accepted message. Returns whether the caller should deliver the message. The caller must
+    /// deliver the validated instance, which holds the validator's data.
     /// </summary>
     private bool Conclude(PeerId from, SignedMessage message, Validation verdict)
     {
@@ -136,7 +138,7 @@ public sealed partial class GossipSubService
         }
     }
 
-    /// <summary>Judges on its own, so that a slow validator holds up neither other topics nor what the peer sends next.</summary>
+    /// <summary>Validates a message in the background, so that a slow validator does not block other topics or the peer's later messages.</summary>
     private async Task ConcludeLaterAsync(PeerId from, SignedMessage message, PubSubMessage delivery)
     {
         try
@@ -149,7 +151,7 @@ public sealed partial class GossipSubService
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The service ends.
+            // The service is stopping.
         }
     }
 

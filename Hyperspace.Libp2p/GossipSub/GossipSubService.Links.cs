@@ -67,10 +67,10 @@ public sealed partial class GossipSubService
         }
     }
 
-    /// <summary>Reaches a direct peer, or one that a PRUNE introduced; the record must be signed by that very peer.</summary>
+    /// <summary>Connects to a direct peer or a peer exchange (PX) peer. The signed peer record is used only if that peer signed it.</summary>
     private async Task ConnectAsync(PeerId peer, byte[]? signedRecord)
     {
-        // Returns to the router's lock at once.
+        // Yield immediately, because the caller holds the router's lock.
         await Task.Yield();
         if (!_connects.Wait(0))
         {
@@ -96,7 +96,7 @@ public sealed partial class GossipSubService
         }
         catch (OperationCanceledException)
         {
-            _options.Logger?.LogDebug("{Peer} could not be reached in time", peer);
+            _options.Logger?.LogDebug("Connection to GossipSub peer {Peer} timed out", peer);
         }
         finally
         {
@@ -113,12 +113,14 @@ public sealed partial class GossipSubService
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            _options.Logger?.LogDebug("{Address} could not be reached: {Reason}", address, e.Message);
+            _options.Logger?.LogDebug("Failed to dial {Address}: {Reason}", address, e.Message);
             return false;
         }
     }
 
-    /// <summary>When every receiver of the effects at hand is congested: a task that ends when one of them is not.</summary>
+    /// <summary>
+    /// Returns a task that completes when any recipient of the pending effects is no longer congested, or null unless all recipients are congested.
+    /// </summary>
     private Task? AllCongested()
     {
         List<OutboundQueue>? congested = null;
@@ -138,7 +140,7 @@ public sealed partial class GossipSubService
         return congested is null ? null : Task.WhenAny(congested.ConvertAll(q => q.RoomAsync()));
     }
 
-    /// <summary>Carries out the router's effects; call it inside the lock. What is for this peer itself goes to <paramref name="inbox"/>.</summary>
+    /// <summary>Executes the router's effects and adds local deliveries and validations to <paramref name="inbox"/>. The caller must hold the lock.</summary>
     private void Dispatch(List<GossipEffect>? inbox)
     {
         foreach (var effect in _effects)

@@ -27,12 +27,12 @@ public sealed partial class GossipSubService
         }
         catch (Exception e)
         {
-            // On a timer's thread an exception would end the process.
+            // An unhandled exception on a timer thread would terminate the process.
             _options.Logger?.LogError(e, "A GossipSub heartbeat failed.");
         }
     }
 
-    /// <summary>Peers of a mesh are not among those that the switch closes when it has too many connections.</summary>
+    /// <summary>Protects mesh peers from being disconnected when the switch trims connections.</summary>
     private void KeepMeshes()
     {
         var meshes = _router.MeshPeers();
@@ -49,7 +49,7 @@ public sealed partial class GossipSubService
         _kept = meshes;
     }
 
-    /// <summary>Further connections to a peer, from elsewhere, come without notice; so it is asked now and then where peers are.</summary>
+    /// <summary>Polls the remote IP addresses of all peers, because the switch does not report additional connections to a connected peer.</summary>
     private void RefreshAddresses()
     {
         PeerId[] peers;

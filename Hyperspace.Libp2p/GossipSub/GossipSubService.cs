@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// GossipSub over an <see cref="ISwitch"/>: gives the router streams, a clock and a lock. Signatures and validators run on
-/// the readers' threads, outside the lock (<c>.Inbound</c>); links to peers are in <c>.Links</c>, the clock's work in <c>.Upkeep</c>. Starts when constructed.
+/// Runs GossipSub over an <see cref="ISwitch"/> and supplies the router with streams, a clock and a lock. The service starts when it is constructed. Signature
+/// checks and validators run on the reader threads, outside the lock (<c>.Inbound</c>). See <c>.Links</c> for peer links and <c>.Heartbeat</c> for periodic
+/// work.
 /// </summary>
 public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncDisposable
 {
@@ -35,8 +36,8 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     private int _disposed;
 
     /// <summary>
-    /// Offers the protocols on <paramref name="network"/> and starts the heartbeat. <paramref name="keys"/> sign what is published and stay
-    /// the caller's to dispose.
+    /// Registers the protocol handlers on <paramref name="network"/> and starts the heartbeat. Published messages are signed with <paramref name="keys"/>,
+    /// which the caller must dispose.
     /// </summary>
     public GossipSubService(ISwitch network, KeyPair keys, GossipSubOptions? options = null)
     {
@@ -53,7 +54,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         _router = new GossipSubRouter(_author.Peer, _options.Parameters, random, _authors, _validators.Covers, peer => network.Find(peer)?.SignedRecord);
         _started = _options.TimeProvider.GetTimestamp();
 
-        // As go and js: numbers grow across restarts as long as the clock does.
+        // As in go-libp2p and js-libp2p, start from the clock so that sequence numbers increase across restarts.
         _sequence = (_options.TimeProvider.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks * 100;
         foreach (var protocol in GossipSubProtocol.Ids)
         {
@@ -96,7 +97,9 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         }
     }
 
-    /// <summary>Messages and frames given up because a peer or a handler was too slow for longer than <see cref="GossipSubOptions.QueueTimeout"/>.</summary>
+    /// <summary>
+    /// The number of messages and frames dropped because a peer or handler was blocked for longer than <see cref="GossipSubOptions.QueueTimeout"/>.
+    /// </summary>
     public long Dropped
     {
         get
@@ -115,7 +118,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         CheckTopic(topic);
         if (_options.Parameters.SubscriptionFilter?.Invoke(topic) == false)
         {
-            throw new ArgumentException($"The subscription filter does not let '{topic}' pass.", nameof(topic));
+            throw new ArgumentException($"Topic '{topic}' is not allowed by the subscription filter.", nameof(topic));
         }
 
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed) != 0, this);
@@ -137,7 +140,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         if (data.Length > _options.Parameters.MaxMessageSize)
         {
             throw new ArgumentException(
-                $"A message of {data.Length} bytes is over the limit of {_options.Parameters.MaxMessageSize}; publish a digest and serve the content by rpc.",
+                $"The message is {data.Length} bytes; the maximum is {_options.Parameters.MaxMessageSize}. Publish a digest and serve the content over RPC.",
                 nameof(data)
             );
         }
@@ -149,8 +152,8 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         if (await JudgeOwnAsync(DeliveryOf(message, _author.Peer), cancellationToken).ConfigureAwait(false) != Validation.Accept)
         {
             throw new UnfitMessageException(
-                $"The validator of topic '{topic}' does not accept these {data.Length} bytes, and other peers would hold them against this one, "
-                    + "so they were not published."
+                $"The message ({data.Length} bytes) was not published because the validator of topic '{topic}' did not accept it. "
+                    + $"Other peers would penalize this peer for sending it."
             );
         }
 
@@ -170,7 +173,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
             }
             catch (TimeoutException)
             {
-                _options.Logger?.LogDebug("No peer of {Topic} takes messages as fast as they are published.", topic);
+                _options.Logger?.LogDebug("Outbound queues are congested for all peers of topic {Topic}.", topic);
             }
         }
 
@@ -220,7 +223,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         }
     }
 
-    /// <summary>A connected peer's score; 0 for others.</summary>
+    /// <summary>Returns a peer's score, or 0 if the peer is not connected.</summary>
     public double ScoreOf(PeerId peer)
     {
         lock (_gate)
@@ -229,7 +232,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         }
     }
 
-    /// <summary>Where each connected peer's score comes from.</summary>
+    /// <summary>Returns the score breakdown of each connected peer.</summary>
     public IReadOnlyList<PeerScoreBreakdown> Scores()
     {
         lock (_gate)
@@ -247,7 +250,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     /// <inheritdoc/>
     void ISwitchObserver.PeerDisconnected(PeerId peer) => RemovePeer(peer, null);
 
-    /// <summary>Stops the heartbeat, the streams and the handlers. Peers are not told; the switch's end tells them.</summary>
+    /// <summary>Stops the heartbeat, the streams and the handlers. Remote peers are not notified; they detect the shutdown when the switch closes.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0)
@@ -279,7 +282,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         ArgumentException.ThrowIfNullOrEmpty(topic);
         if (System.Text.Encoding.UTF8.GetByteCount(topic) > _options.Parameters.MaxTopicLength)
         {
-            throw new ArgumentException($"A topic's name has at most {_options.Parameters.MaxTopicLength} bytes of UTF-8.", nameof(topic));
+            throw new ArgumentException($"The topic name exceeds the maximum of {_options.Parameters.MaxTopicLength} UTF-8 bytes.", nameof(topic));
         }
     }
 

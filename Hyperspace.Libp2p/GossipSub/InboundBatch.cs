@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The RPCs that have come on one stream since it was last looked at: taken together, they cost one turn at the router's
-/// lock, and their signatures can be checked side by side. Order is kept.
+/// The RPCs received on one stream since the last read, in order. Batching lets them share one acquisition of the router's lock and have their signatures
+/// verified in parallel.
 /// </summary>
 internal sealed class InboundBatch(GossipSubOptions options)
 {
@@ -15,14 +15,14 @@ internal sealed class InboundBatch(GossipSubOptions options)
 
     public List<GossipRpc> Rpcs { get; } = [];
 
-    /// <summary>Bytes of the RPCs.</summary>
+    /// <summary>The total size of the RPCs, in bytes.</summary>
     public int Bytes { get; private set; }
 
-    /// <summary>What comes after these RPCs is broken.</summary>
+    /// <summary>The error in the data that follows these RPCs, or null if there is none.</summary>
     public InvalidDataException? Failure { get; private set; }
 
-    /// <summary>Waits for an RPC and takes what else has come with it; false at the end of the stream.</summary>
-    /// <exception cref="InvalidDataException">The first RPC is broken already, or is cut off.</exception>
+    /// <summary>Waits for an RPC, then adds any further RPCs that are already buffered. Returns false at the end of the stream.</summary>
+    /// <exception cref="InvalidDataException">The first RPC is malformed or truncated.</exception>
     public async ValueTask<bool> FillAsync(RpcFrameReader reader, CancellationToken cancellationToken)
     {
         Rpcs.Clear();
@@ -43,14 +43,14 @@ internal sealed class InboundBatch(GossipSubOptions options)
         }
         catch (InvalidDataException e)
         {
-            // What came before it counts.
+            // The RPCs before the malformed frame are still processed.
             Failure = e;
         }
 
         return true;
     }
 
-    /// <summary>Notes the messages whose signatures have to be checked.</summary>
+    /// <summary>Selects the messages whose signatures must be verified.</summary>
     public void SelectUnchecked(Func<SignedMessage, bool> wanted)
     {
         _unchecked.Clear();
@@ -68,7 +68,7 @@ internal sealed class InboundBatch(GossipSubOptions options)
         }
     }
 
-    /// <summary>Has them checked.</summary>
+    /// <summary>Verifies the signatures of the selected messages.</summary>
     public void Check(SignatureChecks signatures)
     {
         signatures.Check(_unchecked);
@@ -81,6 +81,6 @@ internal sealed class InboundBatch(GossipSubOptions options)
     private void Add(ReadOnlyMemory<byte> frame)
     {
         Bytes += frame.Length;
-        Rpcs.Add(GossipRpcCodec.Decode(frame.Span, _topics, options.Parameters) ?? throw new InvalidDataException("An RPC is not a protobuf message."));
+        Rpcs.Add(GossipRpcCodec.Decode(frame.Span, _topics, options.Parameters) ?? throw new InvalidDataException("Invalid GossipSub RPC: malformed protobuf message."));
     }
 }

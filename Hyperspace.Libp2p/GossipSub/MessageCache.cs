@@ -1,13 +1,13 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>The last heartbeats' messages (mcache): what IHAVE announces and IWANT gets. Bounded in bytes.</summary>
+/// <summary>The message cache (mcache), which holds the messages of recent heartbeats for IHAVE and IWANT. The total size in bytes is bounded.</summary>
 internal sealed class MessageCache(int historyLength, int historyGossip, long maxBytes)
 {
     private readonly Dictionary<MessageKey, Entry> _entries = [];
     private readonly LinkedList<List<SignedMessage>> _windows = new([new List<SignedMessage>()]);
     private long _bytes;
 
-    /// <summary>Messages kept.</summary>
+    /// <summary>The number of cached messages.</summary>
     public int Count => _entries.Count;
 
     public void Put(SignedMessage message)
@@ -26,13 +26,15 @@ internal sealed class MessageCache(int historyLength, int historyGossip, long ma
 
         if (_bytes > maxBytes)
         {
-            // A single heartbeat brought more than the cache holds: it starts over.
+            // The current heartbeat's messages alone exceed the capacity, so clear the cache.
             DropOldest();
             _windows.AddFirst(new List<SignedMessage>());
         }
     }
 
-    /// <summary>The message, if this peer has not been given it too often already (-1: not cached; otherwise the times counted, this one included).</summary>
+    /// <summary>
+    /// Looks up a message for a peer's IWANT. Returns the number of times that the peer has requested it, including this request, or -1 if it is not cached.
+    /// </summary>
     public int CountFor(MessageKey key, PeerId peer, out SignedMessage? message)
     {
         if (!_entries.TryGetValue(key, out var entry))
@@ -48,7 +50,7 @@ internal sealed class MessageCache(int historyLength, int historyGossip, long ma
         return count;
     }
 
-    /// <summary>Adds the ids of a topic's messages that are still announced, or of the last <paramref name="heartbeats"/>.</summary>
+    /// <summary>Adds the ids of a topic's messages from the gossip window, or from the last <paramref name="heartbeats"/> heartbeats if specified.</summary>
     public void CollectIds(string topic, List<ReadOnlyMemory<byte>> ids, int? heartbeats = null)
     {
         var left = heartbeats ?? historyGossip;
@@ -64,7 +66,7 @@ internal sealed class MessageCache(int historyLength, int historyGossip, long ma
         }
     }
 
-    /// <summary>A heartbeat passed.</summary>
+    /// <summary>Advances the cache by one heartbeat and evicts expired messages.</summary>
     public void Shift()
     {
         while (_windows.Count >= historyLength)

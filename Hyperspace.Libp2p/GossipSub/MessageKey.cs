@@ -5,12 +5,12 @@ using System.Security.Cryptography;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// The first 128 bits of SHA-256 over a message id: what caches hold instead of the id, so that a remembered message
-/// costs 16 bytes whatever the id's form, and nobody can aim at a collision.
+/// The first 128 bits of the SHA-256 of a message id. Caches store this key instead of the id, so that each entry takes 16 bytes for any id format and an
+/// attacker cannot force a collision.
 /// </summary>
 internal readonly record struct MessageKey(ulong High, ulong Low)
 {
-    /// <summary>The key of a message id.</summary>
+    /// <summary>Computes the key of a message id.</summary>
     public static MessageKey Of(ReadOnlySpan<byte> messageId)
     {
         Span<byte> hash = stackalloc byte[32];
@@ -19,7 +19,7 @@ internal readonly record struct MessageKey(ulong High, ulong Low)
     }
 }
 
-/// <summary>Compares byte strings by content, with look-up by span.</summary>
+/// <summary>Compares byte arrays by content and supports lookup by span.</summary>
 internal sealed class BytesComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly BytesComparer Instance = new();

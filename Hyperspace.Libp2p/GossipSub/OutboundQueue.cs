@@ -3,8 +3,8 @@ using System.Threading.Channels;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// What waits for one peer: control first, messages after it, both bounded in bytes. When a part is full, IHAVE and IWANT
-/// are given up before GRAFT, PRUNE and subscriptions, and messages before any of them; drops are counted.
+/// The send queue for one peer. Control frames are sent before messages, and each kind has a byte limit. Under load, messages are dropped first, then IHAVE and
+/// IWANT, and finally GRAFT, PRUNE and subscriptions. Drops are counted.
 /// </summary>
 internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
 {
@@ -21,10 +21,10 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
     private long _controlBytes;
     private long _dropped;
 
-    /// <summary>Frames that were given up.</summary>
+    /// <summary>The number of dropped frames.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>More than half full of messages: a publisher should wait for <see cref="RoomAsync"/>.</summary>
+    /// <summary>Whether the message queue is more than half full. Publishers should then await <see cref="RoomAsync"/>.</summary>
     public bool Congested => Volatile.Read(ref _messageBytes) > maxMessageBytes / 2;
 
     public bool Enqueue(SignedMessage message)
@@ -45,7 +45,7 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
         return true;
     }
 
-    /// <summary>Queues a whole control frame; <paramref name="gossip"/> says that it is IHAVE or IWANT only.</summary>
+    /// <summary>Queues a complete control frame. <paramref name="gossip"/> is true if the frame contains only gossip, such as IHAVE or IWANT.</summary>
     public bool Enqueue(byte[] frame, bool gossip)
     {
         lock (_gate)
@@ -64,7 +64,7 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
         return true;
     }
 
-    /// <summary>The peer has these messages already (IDONTWANT): those that wait are not sent. They do not count as dropped.</summary>
+    /// <summary>Skips the queued messages that the peer already has (IDONTWANT). Skipped messages do not count as dropped.</summary>
     public void Withdraw(IReadOnlyList<ReadOnlyMemory<byte>> ids)
     {
         lock (_gate)
@@ -76,10 +76,10 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
         }
     }
 
-    /// <summary>Completes when there may be something to take.</summary>
+    /// <summary>Waits until the queue may have an item to send.</summary>
     public ValueTask<bool> FilledAsync(CancellationToken cancellationToken) => _filled.Reader.ReadAsync(cancellationToken);
 
-    /// <summary>Takes the next item, either a control frame or a message; false when there is none.</summary>
+    /// <summary>Dequeues the next control frame or message. Returns false if the queue is empty.</summary>
     public bool TryTake(out byte[]? frame, out SignedMessage? message)
     {
         lock (_gate)
@@ -115,7 +115,7 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
         }
     }
 
-    /// <summary>Completes when the queue is no longer <see cref="Congested"/>.</summary>
+    /// <summary>Waits until <see cref="Congested"/> is false.</summary>
     public Task RoomAsync()
     {
         lock (_gate)

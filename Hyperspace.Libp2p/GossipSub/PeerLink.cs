@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>The one outbound stream to a peer: opens it, writes what is queued, opens it again when it breaks.</summary>
+/// <summary>Manages the single outbound GossipSub stream to a peer. Opens the stream, writes queued frames, and reopens the stream after a failure.</summary>
 internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions options, Action<PeerLink> opened, Action<PeerLink> lost, Action<int> written)
 {
     private const int BufferSize = 64 << 10;
@@ -18,7 +18,7 @@ internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions op
 
     public void Start() => _loop = Task.Run(RunAsync);
 
-    /// <summary>Ends the loop; the returned task never fails.</summary>
+    /// <summary>Stops the send loop. The returned task never faults.</summary>
     public Task StopAsync()
     {
         _stop.Cancel();
@@ -54,7 +54,7 @@ internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions op
             }
             catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
             {
-                options.Logger?.LogDebug("The GossipSub stream to {Peer} is not open: {Reason}", Peer, e.Message);
+                options.Logger?.LogDebug("GossipSub stream to {Peer} failed: {Reason}", Peer, e.Message);
             }
 
             if (!network.ConnectedPeers.Contains(Peer))
@@ -65,7 +65,7 @@ internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions op
 
             if (openedAt != 0 && options.TimeProvider.GetElapsedTime(openedAt) > options.ReopenDelay * MaxDelays)
             {
-                // It worked for long: another connection to the peer will do at once.
+                // The stream was open for a long time, so retry immediately. Another connection to the peer may be available.
                 openedAt = 0;
                 continue;
             }
@@ -150,7 +150,7 @@ internal sealed class PeerLink(ISwitch network, PeerId peer, GossipSubOptions op
         }
     }
 
-    /// <summary>The remote has nothing to say here; reading is how a reset is noticed before the next write.</summary>
+    /// <summary>Reads from the outbound stream to detect a reset before the next write. The remote peer is not expected to send data.</summary>
     private static async Task WatchAsync(IPeerStream stream, CancellationTokenSource broken)
     {
         var nothing = new byte[64];

@@ -1,18 +1,18 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Who brought which message, as far as it still matters: while a message is judged, and for the window of P3 after it was
-/// accepted. All who brought a message share its fate, those included who brought it while it was being judged.
+/// Tracks the peers that delivered each message, during validation and for the P3 window after acceptance. The validation result applies to every peer that
+/// delivered the message, including those that delivered it during validation.
 /// </summary>
 internal sealed partial class PeerScore
 {
     private readonly Dictionary<MessageKey, Delivery> _deliveries = [];
     private readonly Queue<(MessageKey Key, long Until)> _windows = new();
 
-    /// <summary>A new message came, and is going to be judged.</summary>
+    /// <summary>Records the first delivery of a message that is about to be validated.</summary>
     public void Pending(PeerScoreRecord bringer, MessageKey key) => _deliveries[key] = new Delivery(bringer);
 
-    /// <summary>The message is good: its bringer earned P2, and mesh peers that brought it P3.</summary>
+    /// <summary>Credits an accepted message: P2 for the first sender, and P3 for each mesh peer that delivered it.</summary>
     public void Accepted(PeerScoreRecord? bringer, string topic, MessageKey key, long now)
     {
         var weights = parameters.Of(topic);
@@ -51,7 +51,7 @@ internal sealed partial class PeerScore
         _windows.Enqueue((key, delivery.Until.Value));
     }
 
-    /// <summary>The message is bad: P4 for all who brought it.</summary>
+    /// <summary>Applies the P4 penalty to every peer that delivered a rejected message.</summary>
     public void Rejected(string topic, MessageKey key, long now)
     {
         if (!_deliveries.Remove(key, out var delivery))
@@ -61,7 +61,7 @@ internal sealed partial class PeerScore
 
         foreach (var peer in delivery.Peers)
         {
-            // Who left before the verdict, perhaps to escape it, is held to it all the same.
+            // Penalize the peer even if it disconnected before validation finished, possibly to evade the penalty.
             if (!_records.TryGetValue(peer.Peer, out var record))
             {
                 _records[peer.Peer] = record = peer;
@@ -72,10 +72,10 @@ internal sealed partial class PeerScore
         }
     }
 
-    /// <summary>The message is neither: nobody gains or loses.</summary>
+    /// <summary>Stops tracking an ignored message without changing any score.</summary>
     public void Ignored(MessageKey key) => _deliveries.Remove(key);
 
-    /// <summary>A further copy of a message that was seen.</summary>
+    /// <summary>Records a duplicate delivery of a seen message.</summary>
     public void Duplicate(PeerScoreRecord bringer, string topic, MessageKey key, long now)
     {
         if (
@@ -89,7 +89,7 @@ internal sealed partial class PeerScore
         }
     }
 
-    /// <summary>The peer brought a message that its author did not sign or that was rejected before (P4).</summary>
+    /// <summary>Applies the P4 penalty for a message that has an invalid signature or was rejected earlier.</summary>
     public void InvalidMessage(PeerScoreRecord record, string topic)
     {
         CountersOf(record, topic).Invalid++;
@@ -105,10 +105,10 @@ internal sealed partial class PeerScore
         }
     }
 
-    /// <summary>Forgets deliveries whose window is over.</summary>
+    /// <summary>Removes the deliveries whose P3 window has ended.</summary>
     private void ExpireDeliveries(long now)
     {
-        // Windows of topics differ; one that ends early waits behind a longer one, for at most that long.
+        // Window lengths vary by topic. A short window queued behind a longer one is removed when the longer one ends.
         while (_windows.TryPeek(out var oldest) && oldest.Until < now)
         {
             _windows.Dequeue();
@@ -118,10 +118,10 @@ internal sealed partial class PeerScore
 
     private sealed class Delivery(PeerScoreRecord first)
     {
-        /// <summary>All who brought the message in time.</summary>
+        /// <summary>The peers that delivered the message during validation or within the window.</summary>
         public HashSet<PeerScoreRecord> Peers { get; } = [first];
 
-        /// <summary>The end of the window, once the message was accepted.</summary>
+        /// <summary>The end of the P3 window, or null until the message is accepted.</summary>
         public long? Until { get; set; }
     }
 }

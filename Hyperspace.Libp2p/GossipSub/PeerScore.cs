@@ -3,23 +3,23 @@ using System.Net;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Scores of peers (gossipsub v1.1): P1 time in mesh, P2 first deliveries, P3 mesh deliveries and P3b failures, P4 invalid
-/// messages, P5 application, P6 colocation, P7 behaviour. Peers and decay here, what messages do to counters in <c>.Deliveries</c>.
-/// Time is the router's; nothing here knows a clock.
+/// Computes peer scores (gossipsub v1.1): P1 time in mesh, P2 first deliveries, P3 mesh deliveries, P3b mesh failures, P4 invalid messages, P5
+/// application-specific score, P6 IP colocation and P7 behavioral penalty. This file handles peers and decay; <c>.Deliveries</c> handles messages. The router
+/// supplies the time.
 /// </summary>
 internal sealed partial class PeerScore(PeerScoreParameters parameters)
 {
     private readonly Dictionary<PeerId, PeerScoreRecord> _records = [];
     private readonly ColocationCount _colocation = new(parameters.ColocationThreshold, parameters.ColocationWhitelist);
 
-    // Who left in debt, by time; an entry whose peer has come back since is stale.
+    // Disconnected peers with penalties, in order of disconnection. An entry is stale if its peer has reconnected.
     private readonly Queue<(PeerScoreRecord Record, long Since)> _left = new();
     private long? _lastDecay;
 
-    /// <summary>Peers known, those included that left in debt.</summary>
+    /// <summary>The number of tracked peers, including disconnected peers with retained penalties.</summary>
     public int Count => _records.Count;
 
-    /// <summary>The peer connected: its old record, if it left debts, or a new one.</summary>
+    /// <summary>Registers a connected peer. Returns its retained record if it has one, or a new record.</summary>
     public PeerScoreRecord Connect(PeerId peer, IPAddress? address)
     {
         if (!_records.TryGetValue(peer, out var record))
@@ -37,10 +37,12 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         return record;
     }
 
-    /// <summary>Where the peer's connections come from (P6).</summary>
+    /// <summary>Sets the remote IP addresses of the peer's connections (P6).</summary>
     public void SetAddresses(PeerScoreRecord record, IEnumerable<IPAddress> addresses) => _colocation.Set(record, addresses);
 
-    /// <summary>The peer is gone. Its debts are kept, and its address stays counted with them; its merits are not.</summary>
+    /// <summary>
+    /// Handles a peer's disconnection. Positive counters are reset. If the peer has penalties, its record is retained and its address still counts toward P6.
+    /// </summary>
     public void Disconnect(PeerScoreRecord record, long now)
     {
         foreach (var counters in record.Topics?.Values ?? Enumerable.Empty<TopicCounters>())
@@ -60,7 +62,7 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         Retain(record, now);
     }
 
-    /// <summary>The peer was taken into the mesh of a topic.</summary>
+    /// <summary>Records that the peer joined a topic's mesh.</summary>
     public void Grafted(PeerScoreRecord record, string topic, long now)
     {
         var counters = CountersOf(record, topic);
@@ -69,7 +71,7 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         record.Changed();
     }
 
-    /// <summary>The peer is no longer in the mesh: what it owed there stays with it (P3b).</summary>
+    /// <summary>Records that the peer left a topic's mesh. Any delivery deficit becomes a mesh failure penalty (P3b).</summary>
     public void Pruned(PeerScoreRecord record, string topic)
     {
         if (record.Topics is { } topics && topics.TryGetValue(topic, out var counters))
@@ -79,14 +81,16 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         }
     }
 
-    /// <summary>The peer misbehaved <paramref name="count"/> times (P7): broken promise, graft in backoff, oversized RPC.</summary>
+    /// <summary>
+    /// Adds <paramref name="count"/> to the peer's behavioral penalty (P7), for a broken promise, a GRAFT during backoff or an oversized RPC.
+    /// </summary>
     public void Misbehaved(PeerScoreRecord record, int count = 1)
     {
         record.Behaviour += count;
         record.Changed();
     }
 
-    /// <summary>Same for a peer that may be gone.</summary>
+    /// <summary>Adds a behavioral penalty (P7) if the peer is still tracked.</summary>
     public void Misbehaved(PeerId peer)
     {
         if (_records.TryGetValue(peer, out var record))
@@ -95,7 +99,7 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         }
     }
 
-    /// <summary>Decays the counters when it is time; call it at each heartbeat.</summary>
+    /// <summary>Decays the counters if the decay interval has elapsed. Call this on each heartbeat.</summary>
     public void Decay(long now)
     {
         ExpireDeliveries(now);
@@ -115,7 +119,7 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
 
         foreach (var record in _records.Values)
         {
-            // Debts do not decay while their owner stays away.
+            // Penalties do not decay while the peer is disconnected.
             if (record.DisconnectedAt is null)
             {
                 Decay(record, now);
@@ -123,10 +127,10 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         }
     }
 
-    /// <summary>Where each connected peer's score comes from.</summary>
+    /// <summary>Returns the score breakdown of each connected peer.</summary>
     public IReadOnlyList<PeerScoreBreakdown> Inspect() => [.. _records.Values.Where(static r => r.DisconnectedAt is null).Select(Inspect)];
 
-    /// <summary>The weighed parts of a score; pure.</summary>
+    /// <summary>Computes the weighted components of a score, without side effects.</summary>
     internal PeerScoreParts PartsOf(PeerScoreRecord record)
     {
         var topics = 0.0;

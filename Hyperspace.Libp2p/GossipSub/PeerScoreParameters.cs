@@ -3,79 +3,84 @@ using System.Net;
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Weights and thresholds of peer scoring (libp2p/specs gossipsub-v1.1). The defaults are js-libp2p's, but for three: see
-/// <see cref="DefaultTopic"/>, <see cref="ColocationWhitelist"/> and <see cref="MaxRetained"/>.
+/// The weights and thresholds for peer scoring (libp2p/specs gossipsub-v1.1). The defaults match js-libp2p, except for <see cref="DefaultTopic"/>,
+/// <see cref="ColocationWhitelist"/> and <see cref="MaxRetained"/>.
 /// </summary>
 public sealed record PeerScoreParameters
 {
-    /// <summary>Below it a peer gets no gossip and its IHAVE and IWANT are ignored.</summary>
+    /// <summary>The score below which a peer receives no gossip and its IHAVE and IWANT are ignored.</summary>
     public double GossipThreshold { get; init; } = -10;
 
-    /// <summary>Below it a peer gets no own messages by flood publish or fanout.</summary>
+    /// <summary>The score below which a peer is excluded from flood publishing and fanout.</summary>
     public double PublishThreshold { get; init; } = -50;
 
-    /// <summary>Below it all RPCs of a peer are ignored.</summary>
+    /// <summary>The score below which all RPCs from a peer are ignored.</summary>
     public double GraylistThreshold { get; init; } = -80;
 
-    /// <summary>From it on a peer's PRUNE may introduce other peers (PX).</summary>
+    /// <summary>The minimum score for accepting peer exchange (PX) from a peer's PRUNE.</summary>
     public double AcceptPxThreshold { get; init; } = 10;
 
-    /// <summary>A mesh whose median score is below it is improved by opportunistic grafting.</summary>
+    /// <summary>The median mesh score below which opportunistic grafting is triggered.</summary>
     public double OpportunisticGraftThreshold { get; init; } = 20;
 
-    /// <summary>P1 to P4 of the topics named here.</summary>
+    /// <summary>The P1 to P4 parameters of specific topics, by topic name.</summary>
     public IReadOnlyDictionary<string, TopicScoreParameters> Topics { get; init; } = new Dictionary<string, TopicScoreParameters>();
 
-    /// <summary>P1 to P4 of all other topics: by default P4 alone, so that an invalid message never goes unpunished.</summary>
+    /// <summary>
+    /// The P1 to P4 parameters of topics that are not configured individually. Defaults to P4 only, so that invalid messages are always penalized.
+    /// </summary>
     public TopicScoreParameters DefaultTopic { get; init; } = TopicScoreParameters.InvalidMessagesOnly;
 
-    /// <summary>Most that P1 to P4 of all topics add up to; 0 for no limit.</summary>
+    /// <summary>The maximum total contribution of P1 to P4 across all topics, or 0 for no limit.</summary>
     public double TopicScoreCap { get; init; } = 10;
 
-    /// <summary>P5: weight of <see cref="AppSpecificScore"/>.</summary>
+    /// <summary>P5: the weight of <see cref="AppSpecificScore"/>.</summary>
     public double AppSpecificWeight { get; init; } = 10;
 
-    /// <summary>P5: what the application thinks of a peer; asked once per decay interval and when a peer comes. Quick, no locks.</summary>
+    /// <summary>
+    /// P5: a function that returns the application's score for a peer. Called when the peer connects and once per decay interval. The function must return
+    /// quickly and take no locks.
+    /// </summary>
     public Func<PeerId, double>? AppSpecificScore { get; init; }
 
-    /// <summary>P6: weight of the square of the peers of one address over the threshold (not above 0).</summary>
+    /// <summary>P6: the weight of the squared number of peers above the threshold on one IP address. Must not be positive.</summary>
     public double ColocationWeight { get; init; } = -5;
 
-    /// <summary>P6: peers of one address that are not held against any of them.</summary>
+    /// <summary>P6: the number of peers that can share an IP address without a penalty.</summary>
     public int ColocationThreshold { get; init; } = 10;
 
-    /// <summary>P6: addresses that are never counted; by default those of this machine, which no remote can come from.</summary>
+    /// <summary>P6: the networks exempt from the colocation penalty. Defaults to the loopback ranges, which remote peers cannot connect from.</summary>
     public IReadOnlyList<IPNetwork> ColocationWhitelist { get; init; } = [IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("::1/128")];
 
-    /// <summary>P7: weight of the square of misbehaviour over the threshold (not above 0).</summary>
+    /// <summary>P7: the weight of the squared behavioral penalty above the threshold. Must not be positive.</summary>
     public double BehaviourWeight { get; init; } = -10;
 
-    /// <summary>P7: misbehaviour that is forgiven.</summary>
+    /// <summary>P7: the behavioral penalty count that is tolerated before the score is affected.</summary>
     public double BehaviourThreshold { get; init; }
 
-    /// <summary>P7: factor per decay interval.</summary>
+    /// <summary>P7: the decay factor per decay interval.</summary>
     public double BehaviourDecay { get; init; } = 0.2;
 
-    /// <summary>Time between decays.</summary>
+    /// <summary>The interval between counter decays.</summary>
     public TimeSpan DecayInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Counters below it become zero.</summary>
+    /// <summary>The value below which a decayed counter is reset to zero.</summary>
     public double DecayToZero { get; init; } = 0.1;
 
-    /// <summary>How long a peer's debts outlive its connection.</summary>
+    /// <summary>The time for which a peer's penalties are retained after it disconnects.</summary>
     public TimeSpan RetainScore { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>Peers whose debts are remembered after they left; beyond that, who left first is forgotten first.</summary>
+    /// <summary>The maximum number of disconnected peers whose penalties are retained. The peer that disconnected earliest is evicted first.</summary>
     public int MaxRetained { get; init; } = 10_000;
 
-    /// <summary>The parameters of a topic.</summary>
+    /// <summary>Returns the score parameters of a topic.</summary>
     internal TopicScoreParameters Of(string topic) => Topics.TryGetValue(topic, out var own) ? own : DefaultTopic;
 }
 
-/// <summary>P1 to P4 of one topic. The defaults are js-libp2p's for a configured topic; a weight of 0 turns a part off.</summary>
+/// <summary>The P1 to P4 score parameters of one topic. The defaults match js-libp2p's for a configured topic. A weight of 0 disables a component.</summary>
 public sealed record TopicScoreParameters
 {
-    /// <summary>P4 alone, at full weight.</summary>
+    /// <summary>Parameters that enable only P4 (invalid messages), at full weight.</summary>
     public static TopicScoreParameters InvalidMessagesOnly { get; } =
         new()
         {
@@ -86,57 +91,57 @@ public sealed record TopicScoreParameters
             MeshFailureWeight = 0,
         };
 
-    /// <summary>Weight of the topic among all.</summary>
+    /// <summary>The weight of the topic in the total score.</summary>
     public double TopicWeight { get; init; } = 0.5;
 
-    /// <summary>P1: weight of the time in the mesh (not below 0).</summary>
+    /// <summary>P1: the weight of the time in the mesh. Must not be negative.</summary>
     public double TimeInMeshWeight { get; init; } = 1;
 
-    /// <summary>P1: the unit of that time.</summary>
+    /// <summary>P1: the unit in which the time in the mesh is counted.</summary>
     public TimeSpan TimeInMeshQuantum { get; init; } = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>P1: most units that count.</summary>
+    /// <summary>P1: the maximum number of time units that count.</summary>
     public double TimeInMeshCap { get; init; } = 3600;
 
-    /// <summary>P2: weight of messages that a peer brought first (not below 0).</summary>
+    /// <summary>P2: the weight of first message deliveries. Must not be negative.</summary>
     public double FirstDeliveriesWeight { get; init; } = 1;
 
-    /// <summary>P2: factor per decay interval.</summary>
+    /// <summary>P2: the decay factor per decay interval.</summary>
     public double FirstDeliveriesDecay { get; init; } = 0.5;
 
-    /// <summary>P2: most messages that count.</summary>
+    /// <summary>P2: the maximum number of first deliveries that count.</summary>
     public double FirstDeliveriesCap { get; init; } = 2000;
 
-    /// <summary>P3: weight of the square of what a mesh peer brought too little (not above 0).</summary>
+    /// <summary>P3: the weight of a mesh peer's squared delivery deficit. Must not be positive.</summary>
     public double MeshDeliveriesWeight { get; init; } = -1;
 
-    /// <summary>P3: factor per decay interval.</summary>
+    /// <summary>P3: the decay factor per decay interval.</summary>
     public double MeshDeliveriesDecay { get; init; } = 0.5;
 
-    /// <summary>P3: most messages that count.</summary>
+    /// <summary>P3: the maximum number of mesh deliveries that count.</summary>
     public double MeshDeliveriesCap { get; init; } = 100;
 
-    /// <summary>P3: messages that a mesh peer is expected to bring.</summary>
+    /// <summary>P3: the number of messages that a mesh peer is expected to deliver.</summary>
     public double MeshDeliveriesThreshold { get; init; } = 20;
 
-    /// <summary>P3: a copy counts when it comes at most this long after the first one was accepted.</summary>
+    /// <summary>P3: the time after a message is accepted during which a duplicate still counts as a mesh delivery.</summary>
     public TimeSpan MeshDeliveriesWindow { get; init; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>P3: time in the mesh before anything is expected.</summary>
+    /// <summary>P3: the time in the mesh before the delivery threshold applies.</summary>
     public TimeSpan MeshDeliveriesActivation { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>P3b: weight of the deficits with which a peer left the mesh (not above 0).</summary>
+    /// <summary>P3b: the weight of the delivery deficits that a peer had when it left the mesh. Must not be positive.</summary>
     public double MeshFailureWeight { get; init; } = -1;
 
-    /// <summary>P3b: factor per decay interval.</summary>
+    /// <summary>P3b: the decay factor per decay interval.</summary>
     public double MeshFailureDecay { get; init; } = 0.5;
 
-    /// <summary>P4: weight of the square of invalid messages (not above 0).</summary>
+    /// <summary>P4: the weight of the squared number of invalid messages. Must not be positive.</summary>
     public double InvalidMessagesWeight { get; init; } = -1;
 
-    /// <summary>P4: factor per decay interval.</summary>
+    /// <summary>P4: the decay factor per decay interval.</summary>
     public double InvalidMessagesDecay { get; init; } = 0.3;
 
-    /// <summary>Deliveries by mesh peers are counted at all.</summary>
+    /// <summary>Whether mesh deliveries are tracked, which is the case if P3 or P3b is enabled.</summary>
     internal bool CountsMeshDeliveries => MeshDeliveriesWeight != 0 || MeshFailureWeight != 0;
 }

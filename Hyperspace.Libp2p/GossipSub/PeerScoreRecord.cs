@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>One peer's counters; <see cref="PeerScore"/> changes them and says what they come to.</summary>
+/// <summary>The score counters of one peer. <see cref="PeerScore"/> updates them and computes the score.</summary>
 internal sealed class PeerScoreRecord(PeerScore owner, PeerId peer)
 {
     private double _value;
@@ -10,7 +10,7 @@ internal sealed class PeerScoreRecord(PeerScore owner, PeerId peer)
 
     public PeerId Peer { get; } = peer;
 
-    /// <summary>The score, computed when a counter has changed since it was last asked for.</summary>
+    /// <summary>The peer's score. The value is cached and recomputed after a counter changes.</summary>
     public double Value
     {
         get
@@ -25,28 +25,28 @@ internal sealed class PeerScoreRecord(PeerScore owner, PeerId peer)
         }
     }
 
-    /// <summary>P7.</summary>
+    /// <summary>P7: the behavioral penalty counter.</summary>
     public double Behaviour { get; set; }
 
-    /// <summary>P5, as the application said last.</summary>
+    /// <summary>P5: the latest application-specific score.</summary>
     public double AppSpecific { get; set; }
 
-    /// <summary>P1 to P4 by topic; null when there is nothing to remember.</summary>
+    /// <summary>The P1 to P4 counters by topic, or null if there are none.</summary>
     public Dictionary<string, TopicCounters>? Topics { get; set; }
 
     /// <summary>P6: the addresses that the peer is counted under.</summary>
     public HashSet<IPAddress>? Addresses { get; set; }
 
-    /// <summary>When the peer left; null while it is connected.</summary>
+    /// <summary>The time at which the peer disconnected, or null while it is connected.</summary>
     public long? DisconnectedAt { get; set; }
 
-    /// <summary>There is something that coming back under the same name must not wash off.</summary>
+    /// <summary>Whether the peer has penalties that must persist if it reconnects.</summary>
     public bool InDebt => Behaviour > 0 || (Topics?.Values.Any(static t => t.Invalid > 0 || t.MeshFailure > 0) ?? false);
 
     public void Changed() => _known = false;
 }
 
-/// <summary>One peer's counters in one topic.</summary>
+/// <summary>The score counters of one peer in one topic.</summary>
 internal sealed class TopicCounters(TopicScoreParameters parameters)
 {
     public TopicScoreParameters Parameters { get; } = parameters;
@@ -55,45 +55,45 @@ internal sealed class TopicCounters(TopicScoreParameters parameters)
 
     public long GraftedAt { get; set; }
 
-    /// <summary>P1: milliseconds in the mesh, as of the last decay.</summary>
+    /// <summary>P1: the time in the mesh in milliseconds, as of the last decay.</summary>
     public long TimeInMesh { get; set; }
 
-    /// <summary>P3 counts: the peer has been in the mesh for longer than the activation time.</summary>
+    /// <summary>Whether P3 applies, which is the case once the peer has been in the mesh for longer than the activation time.</summary>
     public bool MeshActive { get; set; }
 
-    /// <summary>P2.</summary>
+    /// <summary>P2: the first message deliveries counter.</summary>
     public double First { get; set; }
 
-    /// <summary>P3.</summary>
+    /// <summary>P3: the mesh message deliveries counter.</summary>
     public double Mesh { get; set; }
 
-    /// <summary>P3b: sum of squared deficits.</summary>
+    /// <summary>P3b: the sum of the squared delivery deficits.</summary>
     public double MeshFailure { get; set; }
 
-    /// <summary>P4.</summary>
+    /// <summary>P4: the invalid messages counter.</summary>
     public double Invalid { get; set; }
 
-    /// <summary>P3: messages that an active mesh peer has brought too little.</summary>
+    /// <summary>P3: the number of deliveries by which an active mesh peer is below the threshold.</summary>
     public double Deficit => MeshActive ? Math.Max(0, Parameters.MeshDeliveriesThreshold - Mesh) : 0;
 
     public bool Empty => !InMesh && First == 0 && Mesh == 0 && MeshFailure == 0 && Invalid == 0;
 }
 
-/// <summary>The weighed parts of a score.</summary>
+/// <summary>The weighted components of a peer score.</summary>
 internal readonly record struct PeerScoreParts(double Topics, double AppSpecific, double Colocation, double Behaviour)
 {
     public double Sum => Topics + AppSpecific + Colocation + Behaviour;
 }
 
-/// <summary>What one topic adds to a peer's score: the counters, and the sum weighed by the topic.</summary>
+/// <summary>One topic's contribution to a peer's score, with the underlying counters.</summary>
 /// <param name="Topic">The topic.</param>
-/// <param name="Score">P1 to P4 weighed and added up, times the topic's weight.</param>
-/// <param name="TimeInMesh">P1: how long the peer has been in the mesh.</param>
-/// <param name="FirstDeliveries">P2: messages that it brought first.</param>
-/// <param name="MeshDeliveries">P3: messages that it brought in time as a mesh peer.</param>
-/// <param name="MeshDeficit">P3: how many of those are missing.</param>
-/// <param name="MeshFailure">P3b: squares of the deficits with which it left the mesh.</param>
-/// <param name="InvalidMessages">P4: invalid messages that it brought.</param>
+/// <param name="Score">The weighted sum of P1 to P4, multiplied by the topic weight.</param>
+/// <param name="TimeInMesh">P1: the peer's time in the mesh.</param>
+/// <param name="FirstDeliveries">P2: the number of messages that the peer delivered first.</param>
+/// <param name="MeshDeliveries">P3: the number of messages that the peer delivered in time as a mesh peer.</param>
+/// <param name="MeshDeficit">P3: the number of mesh deliveries by which the peer is below the threshold.</param>
+/// <param name="MeshFailure">P3b: the sum of the squared deficits that the peer had when it left the mesh.</param>
+/// <param name="InvalidMessages">P4: the number of invalid messages that the peer delivered.</param>
 public sealed record TopicScoreBreakdown(
     string Topic,
     double Score,
@@ -105,14 +105,14 @@ public sealed record TopicScoreBreakdown(
     double InvalidMessages
 );
 
-/// <summary>Where a peer's score comes from. <paramref name="Score"/> is the sum of the weighed parts.</summary>
+/// <summary>The components of a peer's score. <paramref name="Score"/> is the sum of the weighted components.</summary>
 /// <param name="Peer">The peer.</param>
-/// <param name="Score">The score.</param>
-/// <param name="TopicScore">P1 to P4 of all topics, capped.</param>
-/// <param name="AppSpecific">P5, weighed.</param>
-/// <param name="Colocation">P6, weighed.</param>
-/// <param name="Behaviour">P7, weighed.</param>
-/// <param name="Topics">What each topic adds.</param>
+/// <param name="Score">The total score.</param>
+/// <param name="TopicScore">The capped sum of P1 to P4 across all topics.</param>
+/// <param name="AppSpecific">The weighted application-specific score (P5).</param>
+/// <param name="Colocation">The weighted IP colocation penalty (P6).</param>
+/// <param name="Behaviour">The weighted behavioral penalty (P7).</param>
+/// <param name="Topics">The contribution of each topic.</param>
 public sealed record PeerScoreBreakdown(
     PeerId Peer,
     double Score,

@@ -1,72 +1,72 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>What the router knows of a connected peer.</summary>
+/// <summary>The router's state for a connected peer.</summary>
 internal sealed class PeerState(PeerId peer, GossipSubVersion version, bool outbound, bool direct, PeerScoreRecord score)
 {
     public PeerId Peer { get; } = peer;
 
     public GossipSubVersion Version { get; } = version;
 
-    /// <summary>This peer dialled it.</summary>
+    /// <summary>Whether this peer dialed the connection.</summary>
     public bool Outbound { get; } = outbound;
 
     public PeerScoreRecord ScoreRecord { get; } = score;
 
-    /// <summary>It gets all messages, is never in a mesh, and its score never counts against it.</summary>
+    /// <summary>Whether the peer is a direct peer. A direct peer receives all messages, never joins a mesh, and is never penalized for its score.</summary>
     public bool Direct { get; } = direct;
 
-    /// <summary>It can be in a mesh.</summary>
+    /// <summary>Whether the peer can join a mesh.</summary>
     public bool Meshes { get; } = version != GossipSubVersion.Floodsub && !direct;
 
     public double Score => Direct ? Math.Max(0, ScoreRecord.Value) : ScoreRecord.Value;
 
-    /// <summary>Topics that it subscribes to.</summary>
+    /// <summary>The topics that the peer subscribes to.</summary>
     public HashSet<TopicState> Topics { get; } = [];
 
-    /// <summary>IHAVE RPCs in this heartbeat.</summary>
+    /// <summary>The number of IHAVE RPCs received from the peer in this heartbeat.</summary>
     public int IHaveRpcs { get; set; }
 
-    /// <summary>Ids asked of it in this heartbeat.</summary>
+    /// <summary>The number of message ids requested from the peer in this heartbeat.</summary>
     public int IdsAsked { get; set; }
 
-    /// <summary>Messages that it does not want, with the heartbeat in which it said so; null when there are none.</summary>
+    /// <summary>The messages for which the peer sent IDONTWANT, with the heartbeat in which each IDONTWANT arrived, or null if there are none.</summary>
     public Dictionary<MessageKey, long>? Unwanted { get; set; }
 
-    /// <summary>Ids that it refused in this heartbeat.</summary>
+    /// <summary>The number of IDONTWANT ids received from the peer in this heartbeat.</summary>
     public int IdsRefused { get; set; }
 
-    /// <summary>Control that goes out at the end of the event at hand.</summary>
+    /// <summary>The control RPC to send after the current event is processed, or null if there is none.</summary>
     public GossipRpc? Pending { get; set; }
 
     public override string ToString() => Peer.ToString();
 }
 
-/// <summary>What the router knows of a topic: there as long as this peer, or a connected one, has to do with it.</summary>
+/// <summary>The router's state for a topic. The state exists while this peer or a connected peer uses the topic.</summary>
 internal sealed class TopicState(string name)
 {
     public string Name { get; } = name;
 
-    /// <summary>This peer subscribes; then <see cref="Mesh"/> counts.</summary>
+    /// <summary>Whether this peer subscribes to the topic. <see cref="Mesh"/> applies only if it does.</summary>
     public bool Joined { get; set; }
 
     public List<PeerState> Mesh { get; } = [];
 
-    /// <summary>Connected peers that subscribe.</summary>
+    /// <summary>The connected peers that subscribe to the topic.</summary>
     public HashSet<PeerState> Subscribers { get; } = [];
 
-    /// <summary>Those of them that get every message without being in the mesh: floodsub and direct peers.</summary>
+    /// <summary>The subscribers that receive every message without being in the mesh: floodsub peers and direct peers.</summary>
     public List<PeerState>? FloodPeers { get; set; }
 
-    /// <summary>Who got gossip in this round; a round ends when all have.</summary>
+    /// <summary>The peers that received gossip in the current round. A round ends when every candidate has received gossip.</summary>
     public HashSet<PeerState> Gossiped { get; } = [];
 
-    /// <summary>Peers that messages go to when this peer publishes without subscribing; null when it does not.</summary>
+    /// <summary>The recipients of messages that this peer publishes without subscribing, or null if there is no fanout.</summary>
     public List<PeerState>? Fanout { get; set; }
 
-    /// <summary>When this peer last published so.</summary>
+    /// <summary>The time at which this peer last published to the fanout.</summary>
     public long LastPublish { get; set; }
 
-    /// <summary>Until when a peer must not be grafted, nor graft; outlives its connection.</summary>
+    /// <summary>The end of each peer's backoff, before which neither side may graft. Entries outlive the peer's connection.</summary>
     public Dictionary<PeerId, long>? Backoffs { get; set; }
 
     public bool Unused => !Joined && Fanout is null && Subscribers.Count == 0 && Backoffs is null;

@@ -3,7 +3,9 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>Cuts a stream into uvarint-prefixed frames. The buffer grows with the bytes that came, never by what a prefix promises.</summary>
+/// <summary>
+/// Splits a stream into uvarint length-prefixed frames. The buffer grows with the bytes received, never with the length that a prefix declares.
+/// </summary>
 internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDisposable
 {
     private const int SmallBuffer = 64 << 10;
@@ -11,8 +13,8 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
     private int _start;
     private int _end;
 
-    /// <summary>The next frame, valid until the next call; null at the end of the stream.</summary>
-    /// <exception cref="InvalidDataException">The prefix is no varint or over the limit, or the stream ended inside a frame.</exception>
+    /// <summary>Reads the next frame, or returns null at the end of the stream. The frame is valid until the next call.</summary>
+    /// <exception cref="InvalidDataException">The length prefix is invalid or exceeds the limit, or the stream ended in the middle of a frame.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -26,15 +28,15 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
             var count = await stream.ReadAsync(_buffer.AsMemory(_end), cancellationToken).ConfigureAwait(false);
             if (count == 0)
             {
-                return _start == _end ? null : throw new InvalidDataException("The stream ended inside an RPC.");
+                return _start == _end ? null : throw new InvalidDataException("The stream ended in the middle of a GossipSub RPC.");
             }
 
             _end += count;
         }
     }
 
-    /// <summary>A further frame that has come already, valid as long as the last.</summary>
-    /// <exception cref="InvalidDataException">The prefix is no varint or over the limit.</exception>
+    /// <summary>Reads another frame if one is already buffered. The frame is valid for as long as the previous frame.</summary>
+    /// <exception cref="InvalidDataException">The length prefix is invalid or exceeds the limit.</exception>
     public bool TryRead(out ReadOnlyMemory<byte> frame) => TryCut(out frame);
 
     public void Dispose()
@@ -52,14 +54,14 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
         switch (Varint.TryRead(_buffer.AsSpan(_start, _end - _start), out var length, out var prefix))
         {
             case OperationStatus.InvalidData:
-                throw new InvalidDataException("An RPC's length prefix is not a varint.");
+                throw new InvalidDataException("Invalid GossipSub RPC length prefix: expected a varint.");
             case OperationStatus.NeedMoreData:
                 return false;
         }
 
         if (length > (ulong)maxFrame)
         {
-            throw new InvalidDataException($"An RPC of {length} bytes is over the limit of {maxFrame}.");
+            throw new InvalidDataException($"The GossipSub RPC is {length} bytes; the maximum is {maxFrame}.");
         }
 
         if ((ulong)(_end - _start - prefix) < length)
@@ -84,7 +86,7 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrame) : IDispos
         }
         else if (_end == _buffer.Length)
         {
-            // Half full of one frame: double. Otherwise moving it to the front is room enough.
+            // Double the buffer if one frame fills more than half of it. Otherwise, moving the frame to the front frees enough space.
             Replace(_end - _start > _buffer.Length / 2 ? _buffer.Length * 2 : _buffer.Length);
         }
     }

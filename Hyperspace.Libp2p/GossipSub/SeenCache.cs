@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Message keys seen lately. Three generations, each open for half the time to live: a key stays for at least the whole
-/// and at most one and a half, and expiry is dropping a set, not walking it.
+/// The keys of recently seen messages. The cache has three generations, each covering half of the TTL, so a key is retained for 1 to 1.5 times the TTL. Expiry
+/// drops a whole generation instead of scanning entries.
 /// </summary>
 internal sealed class SeenCache(long ttlMilliseconds)
 {
@@ -12,14 +12,14 @@ internal sealed class SeenCache(long ttlMilliseconds)
     private HashSet<MessageKey> _oldest = [];
     private long? _opened;
 
-    /// <summary>Keys remembered, some perhaps twice.</summary>
+    /// <summary>The number of cached keys. A key may be counted twice.</summary>
     public int Count => _current.Count + _previous.Count + _oldest.Count;
 
     public bool Contains(MessageKey key) => _current.Contains(key) || _previous.Contains(key) || _oldest.Contains(key);
 
     public void Add(MessageKey key) => _current.Add(key);
 
-    /// <summary>Drops what has expired; call it about once a second.</summary>
+    /// <summary>Drops expired generations. Call this about once per second.</summary>
     public void Advance(long now)
     {
         _opened ??= now;

@@ -1,25 +1,25 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
 /// <summary>
-/// Checks signatures, the costliest part of a message: a batch on several threads, and a copy that comes from another peer
-/// while the first is being checked only once. Thread-safe.
+/// Verifies message signatures, the most expensive step in handling a message. Batches are verified in parallel. A duplicate that arrives while the first copy
+/// is being verified shares its result. This type is thread-safe.
 /// </summary>
 internal sealed class SignatureChecks(AuthorCache authors, int parallelism)
 {
-    // Fewer are done sooner than other threads are woken.
+    // Smaller batches finish faster than it takes to wake other threads.
     private const int WorthSharing = 4;
     private readonly Lock _gate = new();
     private readonly Dictionary<MessageKey, SignedMessage> _running = [];
     private readonly ParallelOptions _options = new() { MaxDegreeOfParallelism = parallelism };
 
-    /// <summary>Checks all messages; copies that are being checked elsewhere already are replaced in the list by those.</summary>
+    /// <summary>Verifies all messages. A message that another thread is already verifying is replaced in the list by that thread's instance.</summary>
     public void Check(List<SignedMessage> messages)
     {
         lock (_gate)
         {
             for (var i = 0; i < messages.Count; i++)
             {
-                // The same key with other bytes is a forgery of one or the other: both are checked.
+                // If two messages have the same key but different bytes, either could be forged, so verify both.
                 if (!_running.TryAdd(messages[i].Key, messages[i]) && _running[messages[i].Key].Encoded.Span.SequenceEqual(messages[i].Encoded.Span))
                 {
                     messages[i] = _running[messages[i].Key];
@@ -55,7 +55,7 @@ internal sealed class SignatureChecks(AuthorCache authors, int parallelism)
 
     private void Check(SignedMessage message)
     {
-        // Whoever comes second waits for the first one's result.
+        // A second thread blocks here until the first thread's result is available.
         lock (message)
         {
             message.Authenticate(authors);

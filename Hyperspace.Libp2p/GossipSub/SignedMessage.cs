@@ -5,33 +5,33 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>What is known of a message's signature.</summary>
+/// <summary>The verification status of a message's signature.</summary>
 internal enum Authenticity : byte
 {
-    /// <summary>Not looked at yet.</summary>
+    /// <summary>The signature has not been verified yet.</summary>
     Unchecked,
 
-    /// <summary>The author signed exactly this.</summary>
+    /// <summary>The signature is valid.</summary>
     Valid,
 
-    /// <summary>Unsigned, mis-signed, or a field that StrictSign asks for is missing or damaged.</summary>
+    /// <summary>The signature is missing or invalid, or a field required by StrictSign is missing or malformed.</summary>
     Invalid,
 
-    /// <summary>The author's key is of a type that this peer does not know; not the forwarder's fault.</summary>
+    /// <summary>The author's key type is not supported. The forwarding peer is not penalized.</summary>
     Unsupported,
 }
 
 /// <summary>
-/// A signed message <c>{from=1, data=2, seqno=3, topic=4, signature=5, key=6}</c>, kept as the bytes that travel: it is
-/// forwarded, and its signature checked, without encoding it again. Unchangeable but for the cached verdict and id, both
-/// of which any thread would compute alike; so thousands of simulated routers can share one.
+/// A signed pubsub message <c>{from=1, data=2, seqno=3, topic=4, signature=5, key=6}</c>, stored in wire format so that it can be verified and forwarded
+/// without re-encoding. The message is immutable except for the cached verification result and id, which every thread computes identically. Thousands of
+/// simulated routers can therefore share one instance.
 /// </summary>
 internal sealed class SignedMessage
 {
     private const int AuthorLength = 38;
     private const int SignatureLength = 64;
 
-    // The sign prefix stands in front of the message, so that the signed bytes lie in one piece.
+    // The signing prefix precedes the message in the buffer, so that the signed bytes are contiguous.
     private readonly byte[] _buffer;
     private readonly int _seqno;
     private readonly int _data;
@@ -61,7 +61,7 @@ internal sealed class SignedMessage
             _id = custom(From, SequenceNumber, topic, Data.Span);
             if (_id.Length is 0 or > GossipSubLimits.MaxIdLength)
             {
-                throw new InvalidOperationException($"A message id has 1 to {GossipSubLimits.MaxIdLength} bytes, not {_id.Length}.");
+                throw new InvalidOperationException($"Invalid message id length {_id.Length}: expected 1 to {GossipSubLimits.MaxIdLength} bytes.");
             }
 
             Key = MessageKey.Of(_id);
@@ -78,25 +78,25 @@ internal sealed class SignedMessage
     /// <summary>The topic.</summary>
     public string Topic { get; }
 
-    /// <summary>What caches know the message by; meaningless when <see cref="Authenticity"/> was bad from the start.</summary>
+    /// <summary>The message's cache key. Not meaningful if parsing set <see cref="Authenticity"/> to Invalid or Unsupported.</summary>
     public MessageKey Key { get; }
 
-    /// <summary>What is known of the signature.</summary>
+    /// <summary>The verification status of the signature.</summary>
     public Authenticity Authenticity { get; private set; }
 
-    /// <summary>The protobuf message.</summary>
+    /// <summary>The encoded protobuf message.</summary>
     public ReadOnlyMemory<byte> Encoded => _buffer.AsMemory(SignPrefix.Length);
 
-    /// <summary>The payload; absent and empty are alike.</summary>
+    /// <summary>The payload. An absent payload is returned as empty.</summary>
     public ReadOnlyMemory<byte> Data => _buffer.AsMemory(_data, _dataLength);
 
-    /// <summary>The author's peer id bytes; only when the message had a well-formed one.</summary>
+    /// <summary>The author's peer id bytes. Available only if the message has a well-formed <c>from</c> field.</summary>
     public ReadOnlySpan<byte> From => _buffer.AsSpan(SignPrefix.Length + 2, AuthorLength);
 
     /// <summary>The author's sequence number.</summary>
     public ulong SequenceNumber => BinaryPrimitives.ReadUInt64BigEndian(_buffer.AsSpan(_seqno));
 
-    /// <summary>The message id, in the form that the message was read with.</summary>
+    /// <summary>The message id, in the format specified when the message was parsed or signed.</summary>
     public ReadOnlyMemory<byte> Id
     {
         get
@@ -111,12 +111,12 @@ internal sealed class SignedMessage
         }
     }
 
-    /// <summary>The author, once <see cref="Authenticity"/> is <see cref="Authenticity.Valid"/>.</summary>
-    public PeerId Author => (_author ?? throw new InvalidOperationException("The author is known after the signature was checked.")).Peer;
+    /// <summary>The author's peer id. Available once <see cref="Authenticity"/> is <see cref="Authenticity.Valid"/>.</summary>
+    public PeerId Author => (_author ?? throw new InvalidOperationException("The author is not available until the signature is verified.")).Peer;
 
     /// <summary>
-    /// Signs a new message; <paramref name="author"/> is the holder of <paramref name="keys"/>. The key is left out: an Ed25519 peer id
-    /// carries it.
+    /// Creates and signs a message. <paramref name="author"/> must match <paramref name="keys"/>. The key field is omitted because an Ed25519 peer id embeds
+    /// the key.
     /// </summary>
     public static SignedMessage Sign(
         KeyPair keys,
@@ -138,8 +138,8 @@ internal sealed class SignedMessage
     }
 
     /// <summary>
-    /// Reads a message; null when the bytes are no protobuf. A message that StrictSign refuses on sight comes back as
-    /// <see cref="Authenticity.Invalid"/>, so that its bringer can be held to account.
+    /// Parses a message, or returns null if the bytes are not valid protobuf. A message that fails StrictSign's structural checks is returned as
+    /// <see cref="Authenticity.Invalid"/>, so that the sender can be penalized.
     /// </summary>
     public static SignedMessage? Parse(ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, MessageIdForm form, MessageIdFunction? custom = null)
     {
@@ -229,12 +229,12 @@ internal sealed class SignedMessage
             );
         }
 
-        // Fields out of order, twice or unknown: the signature covers the canonical form, and only that is passed on.
+        // Fields are out of order, repeated or unknown. The signature covers the canonical encoding, so only that encoding is forwarded.
         var rewritten = Encode(from, data, hasData, seqno, topic, signature, key, out var layout);
         return new SignedMessage(rewritten, name, layout, form, Authenticity.Unchecked, custom);
     }
 
-    /// <summary>Checks the signature, once; pure but for remembering the result.</summary>
+    /// <summary>Verifies the signature on the first call and caches the result.</summary>
     public Authenticity Authenticate(AuthorCache authors)
     {
         if (Authenticity != Authenticity.Unchecked)

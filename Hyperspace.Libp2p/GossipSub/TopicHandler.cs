@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>One subscriber's handler with its bounded queue: messages are handed over one at a time.</summary>
+/// <summary>A subscriber's handler and its bounded queue. Messages are delivered to the handler one at a time.</summary>
 internal sealed class TopicHandler : IDisposable
 {
     private readonly Channel<PubSubMessage> _queue;
@@ -25,10 +25,10 @@ internal sealed class TopicHandler : IDisposable
 
     public string Topic { get; }
 
-    /// <summary>Ends after <see cref="Dispose"/>, when the handler has returned.</summary>
+    /// <summary>A task that completes after <see cref="Dispose"/> is called and the handler has returned.</summary>
     public Task Pump { get; }
 
-    /// <summary>Queues a message, waiting for room as long as <paramref name="timeout"/> lasts; false when it was dropped.</summary>
+    /// <summary>Queues a message, waiting up to <paramref name="timeout"/> if the queue is full. Returns false if the message was dropped.</summary>
     public async ValueTask<bool> OfferAsync(PubSubMessage message, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         if (_queue.Writer.TryWrite(message))
@@ -53,7 +53,7 @@ internal sealed class TopicHandler : IDisposable
         }
     }
 
-    /// <summary>Leaves; queued messages are forgotten.</summary>
+    /// <summary>Unsubscribes the handler and discards its queued messages.</summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
@@ -78,8 +78,8 @@ internal sealed class TopicHandler : IDisposable
             }
             catch (Exception e)
             {
-                // A subscriber's bug must not stop its later messages, nor anyone else's.
-                _logger?.LogError(e, "The handler of topic {Topic} failed on a message from {Author}.", message.Topic, message.Author);
+                // An exception in one handler must not stop later deliveries to it or to other handlers.
+                _logger?.LogError(e, "Handler for topic {Topic} failed on a message from {Author}.", message.Topic, message.Author);
             }
         }
     }

@@ -4,13 +4,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>The validators by topic prefix; the longest that fits judges. Thread-safe.</summary>
+/// <summary>The topic validators, keyed by topic prefix. The longest matching prefix applies. This type is thread-safe.</summary>
 internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeProvider time, ILogger? logger)
 {
     private readonly SemaphoreSlim _room = new(maxConcurrent);
     private ImmutableArray<Entry> _entries = [];
 
-    /// <summary>Sets the validator of a prefix, instead of any that it had.</summary>
+    /// <summary>Sets the validator for a prefix, replacing any existing validator.</summary>
     public void Set(string prefix, TopicValidator? quick, AsyncTopicValidator? slow) =>
         ImmutableInterlocked.Update(
             ref _entries,
@@ -18,10 +18,10 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
             new Entry(prefix, quick, slow)
         );
 
-    /// <summary>Messages of the topic have to be judged.</summary>
+    /// <summary>Returns whether a validator applies to the topic.</summary>
     public bool Covers(string topic) => Find(topic) is not null;
 
-    /// <summary>The verdict of a synchronous validator; null when only <see cref="JudgeAsync"/> can tell.</summary>
+    /// <summary>Runs the topic's synchronous validator. Returns null if the validator is asynchronous and requires <see cref="JudgeAsync"/>.</summary>
     public Validation? Judge(PubSubMessage message)
     {
         var entry = Find(message.Topic);
@@ -40,12 +40,12 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
         }
     }
 
-    /// <summary>Waits for room for one more judgement.</summary>
+    /// <summary>Waits for a free asynchronous validation slot.</summary>
     public Task RoomAsync(CancellationToken cancellationToken) => _room.WaitAsync(cancellationToken);
 
     /// <summary>
-    /// The verdict, after <see cref="RoomAsync"/>; <see cref="Validation.Ignore"/> when it takes too long. The room is given
-    /// back when the validator ends, so that one that ignores its cancellation cannot pile up.
+    /// Runs the topic's validator in a slot acquired with <see cref="RoomAsync"/>. Returns <see cref="Validation.Ignore"/> on timeout. The slot is released
+    /// only when the validator finishes, so validators that ignore cancellation cannot accumulate.
     /// </summary>
     public async Task<Validation> JudgeAsync(PubSubMessage message, CancellationToken cancellationToken)
     {
@@ -56,7 +56,7 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
         }
         catch (TimeoutException)
         {
-            logger?.LogDebug("The validator of topic {Topic} took longer than {Timeout}; the message is dropped.", message.Topic, timeout);
+            logger?.LogDebug("Validator for topic {Topic} timed out after {Timeout}. The message was dropped.", message.Topic, timeout);
             return Validation.Ignore;
         }
     }
@@ -90,8 +90,8 @@ internal sealed class TopicValidators(TimeSpan timeout, int maxConcurrent, TimeP
 
     private Validation Failed(PubSubMessage message, Exception e)
     {
-        // A validator's bug says nothing about the message, nor about who brought it.
-        logger?.LogError(e, "The validator of topic {Topic} failed; the message is dropped.", message.Topic);
+        // A validator exception is not evidence against the message or its sender.
+        logger?.LogError(e, "Validator for topic {Topic} failed. The message was dropped.", message.Topic);
         return Validation.Ignore;
     }
 

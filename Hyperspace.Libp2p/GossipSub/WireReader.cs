@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.GossipSub;
 
-/// <summary>Walks the fields of one protobuf message without allocating. Groups are refused (proto3 has none).</summary>
+/// <summary>Reads the fields of a protobuf message without allocating. Groups are rejected because proto3 does not use them.</summary>
 internal ref struct WireReader(ReadOnlySpan<byte> source)
 {
     public const int VarintType = 0;
@@ -9,19 +9,19 @@ internal ref struct WireReader(ReadOnlySpan<byte> source)
     private readonly ReadOnlySpan<byte> _source = source;
     private int _position;
 
-    /// <summary>The bytes are no protobuf message; what was read so far must be thrown away.</summary>
+    /// <summary>Whether the bytes are not a valid protobuf message. If true, discard all fields read so far.</summary>
     public bool Malformed { get; private set; }
 
-    /// <summary>False once a varint was longer than it had to be: then the bytes are not how an encoder would write them.</summary>
+    /// <summary>Whether every varint read so far was minimally encoded, as a standard encoder would write it.</summary>
     public bool Minimal { get; private set; } = true;
 
-    /// <summary>Where the last length-delimited value starts.</summary>
+    /// <summary>The offset of the most recent length-delimited value.</summary>
     public int ValueStart { get; private set; }
 
-    /// <summary>Where the last field starts (its tag).</summary>
+    /// <summary>The offset of the most recent field's tag.</summary>
     public int FieldStart { get; private set; }
 
-    /// <summary>Reads the next field; false at the end and on malformed bytes.</summary>
+    /// <summary>Reads the next field. Returns false at the end of the message or if the bytes are malformed.</summary>
     public bool Next(out int field, out int type, out ulong value, out ReadOnlySpan<byte> bytes)
     {
         bytes = default;

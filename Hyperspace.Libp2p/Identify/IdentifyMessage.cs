@@ -7,15 +7,15 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Libp2p.Identify;
 
-/// <summary>An Identify message cannot be read, or is about another peer than the one that sent it.</summary>
+/// <summary>Thrown when an Identify message is malformed or describes a peer other than its sender.</summary>
 public sealed class IdentifyException(string message, Exception? inner = null) : ProtocolViolationException(message, inner);
 
-/// <summary>What a peer tells about itself (libp2p/specs identify).</summary>
-/// <param name="ListenAddresses">Where it can be reached; from its signed record when it sent a valid one.</param>
-/// <param name="Protocols">What it speaks.</param>
-/// <param name="ObservedAddress">Where it sees the receiver, if it can be read.</param>
-/// <param name="AgentVersion">What it runs.</param>
-/// <param name="RecordSequence">The sequence number of its signed record, when it sent a valid one.</param>
+/// <summary>An Identify message, in which a peer describes itself (libp2p/specs identify).</summary>
+/// <param name="ListenAddresses">The sender's listen addresses, taken from its signed peer record if that is valid.</param>
+/// <param name="Protocols">The protocols that the sender supports.</param>
+/// <param name="ObservedAddress">The receiver's address as observed by the sender, or null if it is absent or cannot be parsed.</param>
+/// <param name="AgentVersion">The name and version of the sender's software.</param>
+/// <param name="RecordSequence">The sequence number of the sender's signed peer record, or null if it sent no valid record.</param>
 internal sealed record IdentifyMessage(
     IReadOnlyList<Multiaddr> ListenAddresses,
     IReadOnlyList<string> Protocols,
@@ -24,16 +24,16 @@ internal sealed record IdentifyMessage(
     ulong? RecordSequence
 )
 {
-    // Kept for every peer, and passed on by peer exchange.
+    // Limited because a record is stored for every peer and forwarded through peer exchange.
     private const int MaxRecordLength = 8192;
     private const string ProtocolVersion = "ipfs/0.1.0";
     private const int MaxTextLength = 256;
     private static readonly RecordEnvelope RecordSeal = new("libp2p-peer-record", new byte[] { 0x03, 0x01 });
 
-    /// <summary>Its signed record as it came (an envelope), when it sent a valid one of moderate size.</summary>
+    /// <summary>The sender's signed peer record as received (an envelope), or null if it is absent, invalid or too large.</summary>
     public byte[]? SealedRecord { get; init; }
 
-    /// <summary>The message's bytes, with a peer record signed by <paramref name="keys"/>.</summary>
+    /// <summary>Encodes the message, including a peer record signed with <paramref name="keys"/>.</summary>
     public byte[] Encode(KeyPair keys)
     {
         var message = new Wire.Identify
@@ -53,8 +53,8 @@ internal sealed record IdentifyMessage(
         return message.ToByteArray();
     }
 
-    /// <summary>Reads a message. Addresses that this peer does not know how to read are left out, and so is whatever exceeds the bounds.</summary>
-    /// <exception cref="IdentifyException">Damaged, or about another peer.</exception>
+    /// <summary>Decodes a message. Skips addresses that cannot be parsed and entries that exceed the limits.</summary>
+    /// <exception cref="IdentifyException">The message is malformed or describes another peer.</exception>
     public static IdentifyMessage Decode(ReadOnlySpan<byte> bytes, PeerId sender)
     {
         Wire.Identify message;
@@ -64,12 +64,12 @@ internal sealed record IdentifyMessage(
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new IdentifyException($"The Identify message cannot be read: {e.Message}", e);
+            throw new IdentifyException($"Invalid Identify message: {e.Message}", e);
         }
 
         if (message.HasPublicKey && !message.PublicKey.Span.SequenceEqual(sender.PublicKey.ToProtobuf()))
         {
-            throw new IdentifyException("The Identify message has another public key than its sender.");
+            throw new IdentifyException("Invalid Identify message: the public key does not match the sender's peer id.");
         }
 
         var record = message.HasSignedPeerRecord ? Open(message.SignedPeerRecord.Span, sender) : null;
@@ -86,7 +86,7 @@ internal sealed record IdentifyMessage(
         };
     }
 
-    /// <summary>The addresses in a peer record's envelope that <paramref name="peer"/> signed about itself; null when it did not.</summary>
+    /// <summary>Returns the addresses in a signed peer record, or null unless <paramref name="peer"/> is both its signer and its subject.</summary>
     public static IReadOnlyList<Multiaddr>? ReadRecord(ReadOnlySpan<byte> envelope, PeerId peer) =>
         Open(envelope, peer) is { } record
             ? [.. record.Addresses.Take(SwitchLimits.IdentifyAddresses).Select(a => ReadAddress(a.Multiaddr)).OfType<Multiaddr>()]
@@ -118,7 +118,7 @@ internal sealed record IdentifyMessage(
         }
         catch (InvalidProtocolBufferException)
         {
-            // As good as none: the unsigned addresses stand.
+            // Treat a malformed record as absent and use the unsigned addresses.
             return null;
         }
     }

@@ -5,14 +5,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Identify;
 
-/// <summary>Identify and Identify push: asks each new connection who it is, answers the same, and tells the connected when this peer changes.</summary>
-/// <param name="keys">This peer's key.</param>
-/// <param name="agentVersion">What this peer runs.</param>
-/// <param name="time">Gives the signed record its sequence number.</param>
-/// <param name="listenAddresses">Where this peer listens now.</param>
-/// <param name="protocols">What it speaks now.</param>
-/// <param name="learnt">Takes what a connection's peer told.</param>
-/// <param name="logger">The log.</param>
+/// <summary>
+/// Implements Identify and Identify push. Identifies the remote peer of each new connection, responds to Identify requests, and pushes local changes to
+/// connected peers.
+/// </summary>
+/// <param name="keys">This peer's key pair.</param>
+/// <param name="agentVersion">The name and version of this peer's software.</param>
+/// <param name="time">The time provider that seeds the signed peer record's sequence number.</param>
+/// <param name="listenAddresses">Returns this peer's current listen addresses.</param>
+/// <param name="protocols">Returns the protocols that this peer currently supports.</param>
+/// <param name="learnt">Called with each Identify message received on a connection.</param>
+/// <param name="logger">The logger.</param>
 internal sealed class IdentifyService(
     KeyPair keys,
     string agentVersion,
@@ -23,17 +26,17 @@ internal sealed class IdentifyService(
     ILogger logger
 )
 {
-    /// <summary>The protocol that asks.</summary>
+    /// <summary>The Identify protocol id.</summary>
     public const string Protocol = "/ipfs/id/1.0.0";
 
-    /// <summary>The protocol that tells unasked.</summary>
+    /// <summary>The Identify push protocol id.</summary>
     public const string PushProtocol = "/ipfs/id/push/1.0.0";
 
     private static readonly string[] Ask = [Protocol];
     private static readonly string[] Push = [PushProtocol];
     private ulong _sequence;
 
-    /// <summary>Asks a connection's peer who it is; false when it does not tell.</summary>
+    /// <summary>Requests the remote peer's Identify message. Returns false if the request fails.</summary>
     public async Task<bool> IdentifyAsync(PeerConnection connection, CancellationToken cancellationToken)
     {
         try
@@ -45,22 +48,22 @@ internal sealed class IdentifyService(
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            logger.LogDebug("{Peer} did not identify itself: {Reason}", connection.RemotePeer, e.Message);
+            logger.LogDebug("Identify failed for {Peer}: {Reason}", connection.RemotePeer, e.Message);
             return false;
         }
     }
 
-    /// <summary>Answers who this peer is.</summary>
+    /// <summary>Responds to an Identify request.</summary>
     public async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         await stream.WriteMessageAsync(Message(((PeerStream)stream).Connection), cancellationToken).ConfigureAwait(false);
         await stream.CloseWriteAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Takes a push.</summary>
+    /// <summary>Handles an inbound Identify push.</summary>
     public Task ServePushAsync(IPeerStream stream, CancellationToken cancellationToken) => LearnAsync((PeerStream)stream, cancellationToken);
 
-    /// <summary>Tells a connection's peer how this peer is now.</summary>
+    /// <summary>Pushes this peer's current Identify message over a connection.</summary>
     public async Task PushAsync(PeerConnection connection, CancellationToken cancellationToken)
     {
         try
@@ -71,13 +74,13 @@ internal sealed class IdentifyService(
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            logger.LogDebug("{Peer} did not take the push: {Reason}", connection.RemotePeer, e.Message);
+            logger.LogDebug("Identify push to {Peer} failed: {Reason}", connection.RemotePeer, e.Message);
         }
     }
 
     private byte[] Message(PeerConnection connection)
     {
-        // Increases over restarts too, because it starts from the clock.
+        // The sequence number is based on the clock, so it also increases across restarts.
         var sequence = Math.Max((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), Volatile.Read(ref _sequence) + 1);
         Volatile.Write(ref _sequence, sequence);
         return new IdentifyMessage(listenAddresses(), protocols(), connection.RemoteAddress, agentVersion, sequence).Encode(keys);
@@ -86,7 +89,7 @@ internal sealed class IdentifyService(
     private async Task LearnAsync(PeerStream stream, CancellationToken cancellationToken)
     {
         var bytes = await stream.ReadMessageAsync(SwitchLimits.IdentifyBytes, cancellationToken).ConfigureAwait(false)
-            ?? throw new IdentifyException("The remote closed the Identify stream without a message.");
+            ?? throw new IdentifyException("The remote peer closed the Identify stream without sending a message.");
         learnt(stream.Connection, IdentifyMessage.Decode(bytes, stream.RemotePeer));
     }
 }

@@ -5,14 +5,14 @@ using System.Net.Sockets;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Whoever owns one address of a block can easily own many: an IPv4 /16 or an IPv6 /32. Loopback, private and
-/// link-local addresses belong to none, since a whole network may share a few of them.
+/// An IPv4 /16 or IPv6 /32 block, in which one operator can easily control many addresses. Loopback, private and link-local addresses belong to no block,
+/// because an entire network may share a few of them.
 /// </summary>
 /// <param name="Prefix">The leading 16 or 32 bits.</param>
-/// <param name="Family">4 or 6.</param>
+/// <param name="Family">The IP version: 4 or 6.</param>
 internal readonly record struct AddressBlock(uint Prefix, int Family)
 {
-    /// <summary>The group of an address that a connection was seen to come from; null when it has none.</summary>
+    /// <summary>Returns the block of a connection's remote address, or null if the address is loopback, private or link-local.</summary>
     public static AddressBlock? Of(IPAddress ip)
     {
         ip = ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip;

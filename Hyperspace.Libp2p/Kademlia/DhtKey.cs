@@ -4,13 +4,15 @@ using System.Security.Cryptography;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>A point of the 256-bit key space, or the XOR distance between two (Maymounkov, Mazières 2002); ordered as a big-endian number.</summary>
+/// <summary>
+/// A point in the 256-bit Kademlia key space, or the XOR distance between two points (Maymounkov, Mazières 2002). Keys are ordered as big-endian numbers.
+/// </summary>
 internal readonly record struct DhtKey(ulong A, ulong B, ulong C, ulong D) : IComparable<DhtKey>
 {
-    /// <summary>Bits of a key.</summary>
+    /// <summary>The key length, in bits.</summary>
     public const int Bits = 256;
 
-    /// <summary>The point of a record key, a provider key, or a peer id's multihash: its SHA-256 (libp2p/specs kad-dht).</summary>
+    /// <summary>Returns the DHT key of a record key, provider key or peer id multihash, which is its SHA-256 (libp2p/specs kad-dht).</summary>
     public static DhtKey Of(ReadOnlySpan<byte> bytes)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
@@ -23,13 +25,13 @@ internal readonly record struct DhtKey(ulong A, ulong B, ulong C, ulong D) : ICo
         );
     }
 
-    /// <summary>The point of a peer.</summary>
+    /// <summary>Returns the DHT key of a peer.</summary>
     public static DhtKey Of(PeerId peer) => peer.DhtPoint;
 
-    /// <summary>The XOR distance to another point.</summary>
+    /// <summary>Returns the XOR distance to another key.</summary>
     public DhtKey DistanceTo(DhtKey other) => new(A ^ other.A, B ^ other.B, C ^ other.C, D ^ other.D);
 
-    /// <summary>Leading bits that two points share: 0 to 256.</summary>
+    /// <summary>Returns the number of leading bits that two keys share, from 0 to 256.</summary>
     public int CommonPrefixLength(DhtKey other)
     {
         var d = DistanceTo(other);

@@ -3,13 +3,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>Serves inbound streams: requests one after the other, until the peer closes, errs or falls idle.</summary>
+/// <summary>Handles inbound Kademlia streams. Requests on a stream are processed sequentially until the stream closes, fails or becomes idle.</summary>
 internal sealed class KademliaInbound(KademliaNode node, KademliaOptions options, TimeProvider time, ILogger logger)
 {
-    /// <summary>True while requests are answered; in client mode streams that are open end at their next request.</summary>
+    /// <summary>Whether requests are served. In client mode, each open stream is reset at its next request.</summary>
     public bool Serves { get; set; }
 
-    /// <summary>Serves one stream. A fault (bad bytes, a refused request, an unread answer) makes the switch reset it.</summary>
+    /// <summary>Handles one stream. The stream is reset if a request is malformed or rejected, or if a response is not read.</summary>
     public async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         while (true)
@@ -25,10 +25,10 @@ internal sealed class KademliaInbound(KademliaNode node, KademliaOptions options
                 var message = Message.Parser.ParseFrom(bytes);
                 var (reply, refusal) = Serves
                     ? node.Locked(s => s.Handle(message, stream.RemotePeer, time.GetUtcNow()))
-                    : ServerReply.Refused("This peer is a client now.");
+                    : ServerReply.Refused("This peer is in client mode.");
                 if (refusal is not null)
                 {
-                    logger.LogDebug("Refused a {Type} request of {Peer}: {Why}", message.Type, stream.RemotePeer, refusal);
+                    logger.LogDebug("Rejected a Kademlia {Type} request from {Peer}: {Why}", message.Type, stream.RemotePeer, refusal);
                     stream.Reset();
                     return;
                 }
@@ -40,7 +40,7 @@ internal sealed class KademliaInbound(KademliaNode node, KademliaOptions options
             }
             catch (IOException e)
             {
-                logger.LogDebug("A Kademlia stream of {Peer} ended: {Why}", stream.RemotePeer, e.Message);
+                logger.LogDebug("Inbound Kademlia stream from {Peer} failed: {Why}", stream.RemotePeer, e.Message);
                 stream.Reset();
                 return;
             }

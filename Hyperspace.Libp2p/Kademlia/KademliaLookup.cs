@@ -2,32 +2,34 @@ using System.Threading.Channels;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>What a peer answered to a lookup.</summary>
+/// <summary>A peer's response to a lookup request.</summary>
 internal sealed record LookupReply(PeerId Peer, Wire.Message Message, IReadOnlyList<PeerId> Closer);
 
-/// <summary>How a lookup ended.</summary>
+/// <summary>The result of a lookup.</summary>
 internal sealed record LookupResult(IReadOnlyList<PeerId> Closest, QueryEnd End, int Requests, int Hops);
 
 /// <summary>
-/// Drives one <see cref="KademliaQuery"/>: its effects become requests, answers and the clock become its events. All
-/// callbacks and the query itself run in one loop.
+/// Runs one <see cref="KademliaQuery"/>. Executes the query's effects as requests, and feeds responses and timer ticks back as events. The query and all
+/// callbacks run in a single loop.
 /// </summary>
 /// <param name="query">The query, not yet started.</param>
-/// <param name="ask">Sends the request to a peer; null when there was no good answer. Its token is cancelled when the query gives up on the peer.</param>
-/// <param name="time">The clock.</param>
+/// <param name="ask">
+/// Sends the request to a peer and returns the response, or null if there is no valid response. The token is canceled when the query abandons the peer.
+/// </param>
+/// <param name="time">The time provider.</param>
 internal sealed class KademliaLookup(KademliaQuery query, Func<PeerId, CancellationToken, Task<LookupReply?>> ask, TimeProvider time)
 {
-    // Bounded by the query: one answer per request, and single-shot timers.
+    // The query bounds this channel: one response per request, plus single-shot timers.
     private readonly Channel<(QueryEvent Event, LookupReply? Reply)> _events = Channel.CreateUnbounded<(QueryEvent, LookupReply?)>(
         new UnboundedChannelOptions { SingleReader = true }
     );
     private ITimer? _timeout;
 
-    /// <summary>Runs to the end.</summary>
-    /// <param name="seeds">Where to begin.</param>
-    /// <param name="onReply">Sees every answer, one at a time, before the query goes on.</param>
-    /// <param name="cancellationToken">Abandons the lookup.</param>
-    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    /// <summary>Runs the lookup to completion.</summary>
+    /// <param name="seeds">The peers to query first.</param>
+    /// <param name="onReply">Called for each response, one at a time, before the query continues.</param>
+    /// <param name="cancellationToken">Cancels the lookup.</param>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public async Task<LookupResult> RunAsync(IEnumerable<PeerId> seeds, Action<LookupReply>? onReply, CancellationToken cancellationToken)
     {
         using var all = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -81,28 +83,28 @@ internal sealed class KademliaLookup(KademliaQuery query, Func<PeerId, Cancellat
         }
     }
 
-    /// <summary>Ends the lookup: what was sought is found. Called from the reply callback.</summary>
+    /// <summary>Stops the lookup because its target was found. Call this from the reply callback.</summary>
     public void Stop() => _events.Writer.TryWrite((new QueryEvent.Stop(), null));
 
-    /// <summary>Ends the lookup after a while, unless it ends before; only the first call counts. Called from the reply callback.</summary>
+    /// <summary>Stops the lookup after a timeout, unless it finishes earlier. Only the first call has an effect. Call this from the reply callback.</summary>
     public void StopAfter(TimeSpan timeout) => _timeout ??= time.CreateTimer(_ => Stop(), null, timeout, Timeout.InfiniteTimeSpan);
 
     private async Task AskAsync(PeerId peer, CancellationToken cancellationToken)
     {
         try
         {
-            // Off the loop: opening a stream may run for a while before it first yields.
+            // Run outside the loop, because opening a stream may do significant work before it first yields.
             var reply = await Task.Run(() => ask(peer, cancellationToken), cancellationToken).ConfigureAwait(false);
             QueryEvent e = reply is null ? new QueryEvent.Failed(peer) : new QueryEvent.Answered(peer, reply.Closer);
             _events.Writer.TryWrite((e, reply));
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The query gave up on the peer and does not wait for it.
+            // The query abandoned this peer and is not waiting for a result.
         }
         catch (Exception e)
         {
-            // A bug: let it surface in the loop.
+            // This is a bug. Rethrow the exception in the loop.
             _events.Writer.TryComplete(e);
         }
     }

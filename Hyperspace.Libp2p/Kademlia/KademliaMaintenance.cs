@@ -6,9 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// What keeps the table and this peer's announcements fresh: a self-lookup when the first peer is met and at every
-/// refresh, lookups in the occupied buckets, pings of peers not seen for long, and announcements again when they are due
-/// or had found too few takers. Peers that were saved are verified at the start, and saved after each round.
+/// Refreshes the routing table and republishes this peer's announcements. Runs a self-lookup when the first peer is added and at every refresh, runs lookups in
+/// occupied buckets, and pings stale peers. Announcements are republished when they are due or too few peers accepted them. Saved peers are verified at
+/// startup, and the table is saved after each round.
 /// </summary>
 internal sealed class KademliaMaintenance(
     KademliaNode node,
@@ -19,7 +19,7 @@ internal sealed class KademliaMaintenance(
     ILogger logger
 )
 {
-    /// <summary>Buckets beyond this prefix hold next to nobody, and a key that falls into them is costly to find.</summary>
+    /// <summary>The longest common prefix length whose bucket is refreshed. Deeper buckets are almost empty, and finding a key in them is expensive.</summary>
     private const int MaxRefreshedPrefix = 12;
 
     private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
@@ -27,31 +27,31 @@ internal sealed class KademliaMaintenance(
     private readonly Dictionary<DhtKey, Announcement> _announcements = [];
     private CancellationToken _stopping;
 
-    /// <summary>Rounds of refreshing and announcing that were completed.</summary>
+    /// <summary>The number of completed refresh and republish rounds.</summary>
     public int Rounds { get; private set; }
 
-    /// <summary>Ends after the start's token was cancelled.</summary>
+    /// <summary>A task that completes after the token passed to <see cref="Start"/> is canceled.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Starts the loop.</summary>
+    /// <summary>Starts the maintenance loop.</summary>
     public void Start(CancellationToken stopping)
     {
         _stopping = stopping;
         Completion = Task.WhenAll(Task.Run(LoopAsync, CancellationToken.None), Task.Run(() => RunAsync(RestoreAsync), CancellationToken.None));
     }
 
-    /// <summary>The first peer was met: look around and announce now.</summary>
+    /// <summary>Triggers an immediate refresh and republish round. Called when the first peer is added.</summary>
     public void Wake() => _wake.Writer.TryWrite(false);
 
-    /// <summary>Announces that this peer provides a key, now and from time to time. Returns how many took it.</summary>
+    /// <summary>Announces that this peer provides a key, and republishes the announcement periodically. Returns the number of peers that accepted it.</summary>
     public Task<int> AnnounceProviderAsync(ReadOnlyMemory<byte> multihash, CancellationToken cancellationToken) =>
         AnnounceAsync(new Announcement(multihash.ToArray(), IsRecord: false), cancellationToken);
 
-    /// <summary>Puts the record that is held here under a key to the closest peers, now and from time to time. Returns how many took it.</summary>
+    /// <summary>Puts a locally stored record to the closest peers, and republishes it periodically. Returns the number of peers that accepted it.</summary>
     public Task<int> AnnounceRecordAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken) =>
         AnnounceAsync(new Announcement(key.ToArray(), IsRecord: true), cancellationToken);
 
-    /// <summary>Announces a key no longer.</summary>
+    /// <summary>Stops republishing a key.</summary>
     public void Forget(ReadOnlyMemory<byte> key)
     {
         lock (_gate)
@@ -60,7 +60,7 @@ internal sealed class KademliaMaintenance(
         }
     }
 
-    /// <summary>Puts a record to peers that hold a worse one, in the background.</summary>
+    /// <summary>Puts a record, in the background, to peers that store an outdated version (entry correction).</summary>
     public void Correct(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, IReadOnlyList<PeerId> stale)
     {
         if (stale.Count > 0)
@@ -99,14 +99,14 @@ internal sealed class KademliaMaintenance(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            logger.LogWarning("The saved routing table cannot be read: {Why}. The peers come back as they are met.", e.Message);
+            logger.LogWarning("Failed to load the saved routing table: {Why}. The table will be rebuilt as peers connect.", e.Message);
         }
 
-        // Old addresses may be anybody's: who does not answer does not count.
+        // A saved address may now belong to another host, so only peers that respond are added.
         await Parallel
             .ForEachAsync(saved, new ParallelOptions { MaxDegreeOfParallelism = options.Alpha, CancellationToken = _stopping }, async (peer, token) =>
             {
-                // The first and the last of them are occasion to look around.
+                // Trigger a refresh after the first peer is verified, and again after the last.
                 if (await node.VerifyAsync(peer, token).ConfigureAwait(false) && node.Locked(s => s.Table.Count) == 1)
                 {
                     Wake();
@@ -119,7 +119,7 @@ internal sealed class KademliaMaintenance(
         }
     }
 
-    /// <summary>Saves the table, unless it is empty: who lost everybody needs those it knew before.</summary>
+    /// <summary>Saves the routing table unless it is empty. A peer that lost all its contacts needs the previously saved peers to reconnect.</summary>
     public async Task SaveAsync()
     {
         if (store is null || node.Known(RoutingTableSnapshot.MaxPeers) is not { Count: > 0 } peers)
@@ -133,7 +133,7 @@ internal sealed class KademliaMaintenance(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            logger.LogWarning("The routing table cannot be saved: {Why}. The peer runs on.", e.Message);
+            logger.LogWarning("Failed to save the routing table: {Why}. The peer continues to run.", e.Message);
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class KademliaMaintenance(
         }
     }
 
-    // The form of a peer id, since others may take what is sought for one.
+    // The key has the form of a peer id, because other implementations may parse the lookup target as one.
     private byte[] KeyInBucket(int prefix)
     {
         var self = DhtKey.Of(node.Self);
@@ -215,7 +215,7 @@ internal sealed class KademliaMaintenance(
         return taken.Count(t => t);
     }
 
-    // What is held now: it may have been superseded since it was put.
+    // Use the currently stored value, because the record may have been superseded since it was put.
     private Task<int> PutHeldAsync(byte[] key, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken) =>
         node.Locked(s => s.Held(key, time.GetUtcNow())) is { } held ? PutAsync(key, held.Value, peers, cancellationToken) : Task.FromResult(0);
 
@@ -234,11 +234,11 @@ internal sealed class KademliaMaintenance(
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            // The service stops.
+            // The service is stopping.
         }
         catch (Exception e)
         {
-            logger.LogError(e, "Kademlia's maintenance failed; this is a bug.");
+            logger.LogError(e, "Kademlia maintenance failed. This is a bug.");
         }
     }
 

@@ -9,7 +9,7 @@ using static Hyperspace.Libp2p.Kademlia.Wire.Message.Types;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>The protocol's messages and what they hold; pure. What others wrote is read with limits, what cannot be read is skipped.</summary>
+/// <summary>Builds and parses Kademlia messages. Parsing of untrusted input is bounded, and malformed entries are skipped. This type does no I/O.</summary>
 internal static class KademliaMessages
 {
     public static Message FindNode(ReadOnlySpan<byte> key) => Request(MessageType.FindNode, key);
@@ -40,7 +40,7 @@ internal static class KademliaMessages
             Key = ByteString.CopyFrom(key),
             Value = ByteString.CopyFrom(value),
 
-            // Nine digits of a second, as other implementations write and expect it.
+            // Nine fractional digits, which other implementations write and expect.
             TimeReceived = receivedAt.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff'00Z'", CultureInfo.InvariantCulture),
         };
 
@@ -52,8 +52,8 @@ internal static class KademliaMessages
     }
 
     /// <summary>
-    /// The peers of a message: at most <paramref name="maxPeers"/>, each once; bad ids, bad addresses and addresses of another peer are
-    /// skipped.
+    /// Parses at most <paramref name="maxPeers"/> distinct peers from a message. Skips invalid ids, invalid addresses and addresses that belong to another
+    /// peer.
     /// </summary>
     public static IReadOnlyList<PeerAddresses> FromWire(RepeatedField<Peer> peers, int maxPeers, int maxAddresses)
     {
@@ -70,7 +70,7 @@ internal static class KademliaMessages
         return read;
     }
 
-    /// <summary>The namespace of a record key: <c>hyperspace</c> for <c>/hyperspace/…</c>; null when it has none.</summary>
+    /// <summary>Returns the namespace of a record key, such as <c>hyperspace</c> for <c>/hyperspace/…</c>, or null if the key has none.</summary>
     public static string? NamespaceOf(ReadOnlySpan<byte> key)
     {
         if (key.Length < 3 || key[0] != '/')

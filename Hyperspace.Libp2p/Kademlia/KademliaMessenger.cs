@@ -2,32 +2,33 @@ using Hyperspace.Libp2p.Kademlia.Wire;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>How a request to a peer ended.</summary>
-/// <param name="Reply">The answer, or null.</param>
-/// <param name="Silent">True when the peer could not be reached or said nothing in time; false when it answered or refused.</param>
+/// <summary>The result of a Kademlia request to a peer.</summary>
+/// <param name="Reply">The response, or null if there was none.</param>
+/// <param name="Silent">True if the peer was unreachable or timed out; false if it responded or rejected the request.</param>
 internal readonly record struct Outcome(Message? Reply, bool Silent);
 
-/// <summary>Sends requests to peers: one answer each, a time-out, bounded in number; streams carry one request after the other.</summary>
+/// <summary>
+/// Sends Kademlia requests to peers, with a timeout and a concurrency limit. Each request has one response, and streams are reused for sequential requests.
+/// </summary>
 internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options, TimeProvider time) : IAsyncDisposable
 {
     private readonly StreamPool _pool = new(options.MaxIdleStreams, options.StreamReuseTime, time);
     private readonly SemaphoreSlim _room = new(options.MaxConcurrentRequests);
 
-    /// <summary>Sends a request and reads the answer.</summary>
-    /// <exception cref="OperationCanceledException">The caller's token was cancelled.</exception>
+    /// <summary>Sends a request and reads the response.</summary>
+    /// <exception cref="OperationCanceledException">The caller's token was canceled.</exception>
     public Task<Outcome> RequestAsync(PeerId peer, Message request, CancellationToken cancellationToken) =>
         ExchangeAsync(peer, request.ToLengthPrefixed(), cancellationToken);
 
     /// <summary>
-    /// Sends a message that has no answer, and a ping after it on the same stream: requests are served in order and a
-    /// refused one ends the stream, so the ping's answer says that the message was taken. (The end of the stream says
-    /// nothing: js-libp2p resets it either way.)
+    /// Sends a one-way message, followed by a ping on the same stream. Requests are served in order and a rejected request ends the stream, so the ping
+    /// response confirms that the message was accepted. The way the stream ends cannot confirm this, because js-libp2p resets it in both cases.
     /// </summary>
-    /// <exception cref="OperationCanceledException">The caller's token was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The caller's token was canceled.</exception>
     public Task<Outcome> SendAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>
         ExchangeAsync(peer, [.. message.ToLengthPrefixed(), .. KademliaMessages.Ping().ToLengthPrefixed()], cancellationToken);
 
-    /// <summary>Closes the streams that lie idle.</summary>
+    /// <summary>Closes the idle streams.</summary>
     public ValueTask DisposeAsync() => _pool.DisposeAsync();
 
     private async Task<Outcome> ExchangeAsync(PeerId peer, byte[] bytes, CancellationToken cancellationToken)
@@ -38,7 +39,7 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
             await _room.WaitAsync(timer.Token).ConfigureAwait(false);
             try
             {
-                // An idle stream may have been closed by the other side meanwhile; that says nothing about the peer.
+                // The remote peer may have closed the idle stream, so a failure here is retried on a new stream.
                 var reply = _pool.Take(peer) is { } idle ? await TryExchangeAsync(idle, bytes, timer.Token).ConfigureAwait(false) : null;
                 reply ??= await ExchangeAsync(await @switch.OpenStreamAsync(peer, [options.ProtocolId], timer.Token).ConfigureAwait(false), bytes, timer.Token)
                     .ConfigureAwait(false);
@@ -51,7 +52,8 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            // A damaged answer is an IOException too. A reset or a bad answer over a live connection is a refusal, not an absence.
+            // A malformed response is also an IOException. A reset or malformed response on an open connection counts as a rejection, not as an unresponsive
+            // peer.
             return new Outcome(null, !@switch.ConnectedPeers.Contains(peer));
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -78,7 +80,7 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
         {
             await stream.WriteAsync(bytes, cancellationToken).ConfigureAwait(false);
             var reply = await stream.ReadMessageAsync(options.MaxMessageBytes, cancellationToken).ConfigureAwait(false)
-                ?? throw new EndOfStreamException("The peer closed the stream without an answer.");
+                ?? throw new EndOfStreamException("The peer closed the stream without sending a response.");
             var message = Message.Parser.ParseFrom(reply);
             await _pool.ReturnAsync(stream).ConfigureAwait(false);
             return message;

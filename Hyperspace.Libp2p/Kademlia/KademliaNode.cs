@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>The pure server's state behind a lock, and the requests whose outcomes change its routing table.</summary>
+/// <summary>Guards the <see cref="KademliaServer"/> state with a lock, and sends the requests whose results update the routing table.</summary>
 internal sealed class KademliaNode : IAsyncDisposable
 {
     private const int MaxPings = 4;
@@ -43,10 +43,12 @@ internal sealed class KademliaNode : IAsyncDisposable
 
     public bool IsConnected(PeerId peer) => _switch.ConnectedPeers.Contains(peer);
 
-    /// <summary>Known addresses of a peer, this one included.</summary>
+    /// <summary>Returns the known addresses of a peer, which may be this peer.</summary>
     public IReadOnlyList<Multiaddr> AddressesOf(PeerId peer) => peer == Self ? _switch.ListenAddresses : _switch.Find(peer)?.Addresses ?? [];
 
-    /// <summary>Reads or changes the state; quick, and calls nothing but validators and <see cref="ISwitch.Find"/>.</summary>
+    /// <summary>
+    /// Runs a function on the server state under the lock. The function must return quickly and may call out only to validators and <see cref="ISwitch.Find"/>.
+    /// </summary>
     public T Locked<T>(Func<KademliaServer, T> use)
     {
         lock (_gate)
@@ -55,7 +57,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         }
     }
 
-    /// <summary>As the other one, without a result.</summary>
+    /// <summary>Runs an action on the server state under the lock.</summary>
     public void Locked(Action<KademliaServer> use)
     {
         lock (_gate)
@@ -64,7 +66,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Notes that a peer that serves the protocol is alive. True when it is the first in the table.</summary>
+    /// <summary>Records that a DHT server peer is alive. Returns true if it became the first peer in the routing table.</summary>
     public bool Seen(PeerId peer)
     {
         RoutingEntry? questionable;
@@ -97,7 +99,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         return first;
     }
 
-    /// <summary>Where a query for a key begins: the closest of the table, filled up with connected peers that serve the protocol.</summary>
+    /// <summary>Returns the initial peers for a query: the closest peers in the routing table, topped up with connected DHT server peers.</summary>
     public IReadOnlyList<PeerId> Seeds(ReadOnlySpan<byte> key)
     {
         var target = DhtKey.Of(key);
@@ -111,12 +113,14 @@ internal sealed class KademliaNode : IAsyncDisposable
         return [.. closest.Concat(connected).Distinct().Take(_options.K)];
     }
 
-    /// <summary>Runs a query that asks every peer the same, once there is room for it.</summary>
-    /// <param name="key">What is sought.</param>
-    /// <param name="request">What to ask.</param>
-    /// <param name="isGood">False for an answer that is held against the peer and goes no further; null takes all. Called by many threads.</param>
-    /// <param name="onReply">Sees every good answer, one at a time, before the query goes on.</param>
-    /// <param name="cancellationToken">Abandons the query.</param>
+    /// <summary>Waits for a free query slot, then runs a query that sends the same request to every peer.</summary>
+    /// <param name="key">The lookup target.</param>
+    /// <param name="request">The request to send to each peer.</param>
+    /// <param name="isGood">
+    /// Validates a response, or null to accept all responses. An invalid response is discarded and counts as an offense. Called concurrently.
+    /// </param>
+    /// <param name="onReply">Called for each valid response, one at a time, before the query continues.</param>
+    /// <param name="cancellationToken">Cancels the query.</param>
     public async Task<LookupResult> LookupAsync(
         ReadOnlyMemory<byte> key,
         Message request,
@@ -150,7 +154,7 @@ internal sealed class KademliaNode : IAsyncDisposable
 
             if (isGood?.Invoke(reply) == false)
             {
-                _logger.LogDebug("Kademlia peer {Peer} returned a record that is not valid.", peer);
+                _logger.LogDebug("Kademlia peer {Peer} returned an invalid record.", peer);
                 Locked(s => s.Offend(peer, _time.GetUtcNow()));
                 return null;
             }
@@ -165,14 +169,14 @@ internal sealed class KademliaNode : IAsyncDisposable
         }
     }
 
-    /// <summary>The closest peers to a key that answer.</summary>
+    /// <summary>Finds the responsive peers closest to a key.</summary>
     public async Task<IReadOnlyList<PeerId>> ClosestAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken)
     {
         var result = await LookupAsync(key, KademliaMessages.FindNode(key.Span), null, null, cancellationToken).ConfigureAwait(false);
         return result.Closest;
     }
 
-    /// <summary>Asks whether a peer at these addresses serves the protocol; if it does, it comes into the table.</summary>
+    /// <summary>Pings a peer at the given addresses and adds it to the routing table if it serves the DHT protocol.</summary>
     public async Task<bool> VerifyAsync(PeerAddresses peer, CancellationToken cancellationToken)
     {
         if (peer.Peer == Self)
@@ -184,7 +188,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         return await RequestAsync(peer.Peer, KademliaMessages.Ping(), cancellationToken).ConfigureAwait(false) is not null;
     }
 
-    /// <summary>Pings peers of the table that were not seen for long, the longest first; those who do not answer are dropped.</summary>
+    /// <summary>Pings stale routing table peers, least recently seen first, and removes those that do not respond.</summary>
     public Task ProbeStaleAsync()
     {
         var now = _time.GetUtcNow();
@@ -198,7 +202,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         return Task.WhenAll(stale.Select(e => ProbeAsync(e.Peer)));
     }
 
-    /// <summary>Peers of the table with their addresses, the most useful of late first.</summary>
+    /// <summary>Returns routing table peers with their addresses, most recently useful first.</summary>
     public IReadOnlyList<PeerAddresses> Known(int max) =>
         [
             .. Locked(s => s.Table.Entries.ToList())
@@ -209,15 +213,15 @@ internal sealed class KademliaNode : IAsyncDisposable
                 .Take(max),
         ];
 
-    /// <summary>Sends a request and notes what it says about the peer; null without a good answer.</summary>
+    /// <summary>Sends a request and updates the peer's routing table entry. Returns null if there is no valid response.</summary>
     public async Task<Message?> RequestAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>
         Note(peer, await _messenger.RequestAsync(peer, message, cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Sends a message that has no answer; false when the peer did not take it.</summary>
+    /// <summary>Sends a one-way message. Returns false if the peer did not accept it.</summary>
     public async Task<bool> SendAsync(PeerId peer, Message message, CancellationToken cancellationToken) =>
         Note(peer, await _messenger.SendAsync(peer, message, cancellationToken).ConfigureAwait(false)) is not null;
 
-    /// <summary>Reads the peers of a message and remembers their addresses for dialling.</summary>
+    /// <summary>Parses the peers in a message and stores their addresses for dialing.</summary>
     public IReadOnlyList<PeerAddresses> Learn(RepeatedField<Message.Types.Peer> peers, int max)
     {
         var read = KademliaMessages.FromWire(peers, max, _options.MaxAddressesPerPeer);
@@ -232,7 +236,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         return read;
     }
 
-    /// <summary>Stops what goes on in the background and closes the streams that lie idle.</summary>
+    /// <summary>Stops background work and closes the idle streams.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -248,7 +252,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         else if (outcome.Silent)
         {
             Locked(s => s.Table = IsConnected(peer) ? s.Table.Failed(peer) : s.Table.Removed(peer));
-            _logger.LogDebug("Kademlia peer {Peer} did not answer.", peer);
+            _logger.LogDebug("Kademlia peer {Peer} did not respond.", peer);
         }
 
         return outcome.Reply;
@@ -265,7 +269,7 @@ internal sealed class KademliaNode : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            // The service stops.
+            // The service is stopping.
         }
         finally
         {

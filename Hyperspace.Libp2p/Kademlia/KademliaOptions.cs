@@ -2,41 +2,44 @@ using Hyperspace.Libp2p.ContentRouting;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>Whether a peer holds part of the table for others.</summary>
+/// <summary>The DHT mode, which determines whether a peer stores records for other peers.</summary>
 public enum KademliaMode
 {
-    /// <summary>Answers requests, holds records and providers, stands in others' routing tables.</summary>
+    /// <summary>The peer serves requests, stores records and provider records, and appears in other peers' routing tables.</summary>
     Server,
 
-    /// <summary>Only asks.</summary>
+    /// <summary>The peer only sends requests.</summary>
     Client,
 }
 
-/// <summary>Settings and limits of <see cref="KademliaService"/>; the defaults are libp2p's where it has one.</summary>
+/// <summary>Options and limits for <see cref="KademliaService"/>. The defaults match libp2p's where it defines one.</summary>
 public sealed record KademliaOptions
 {
-    /// <summary>The protocol's id; peers with another one are another network.</summary>
+    /// <summary>The protocol id. Peers with different protocol ids form separate DHTs.</summary>
     public string ProtocolId { get; init; } = "/hyperspace/kad/1.0.0";
 
-    /// <summary>Server or client.</summary>
+    /// <summary>The DHT mode: server or client.</summary>
     public KademliaMode Mode { get; init; } = KademliaMode.Server;
 
     /// <summary>
-    /// Validators of record namespaces: <c>hyperspace</c> for keys that start with <c>/hyperspace/</c>. Records of other namespaces are for
+    /// The record validators by namespace, for example <c>hyperspace</c> for keys that start with <c>/hyperspace/</c>. Other namespaces use
     /// <see cref="OtherNamespaces"/>.
     /// </summary>
     public IReadOnlyDictionary<string, IRecordValidator> Validators { get; init; } = new Dictionary<string, IRecordValidator>();
 
-    /// <summary>Validator of the namespaces that <see cref="Validators"/> does not name; null refuses their records.</summary>
+    /// <summary>The validator for namespaces that are not in <see cref="Validators"/>, or null to reject their records.</summary>
     public IRecordValidator? OtherNamespaces { get; init; }
 
-    /// <summary>k: peers per bucket, and how many of the closest hold a record.</summary>
+    /// <summary>k: the bucket size, and the number of closest peers that store each record.</summary>
     public int K { get; init; } = 20;
 
-    /// <summary>α: peers that one query asks at once.</summary>
+    /// <summary>α: the maximum number of concurrent requests per query.</summary>
     public int Alpha { get; init; } = 10;
 
-    /// <summary>d: disjoint paths of a query, so that who lies on one of them cannot lead it astray alone (ADR-0013). 1 is plain Kademlia.</summary>
+    /// <summary>
+    /// d: the number of disjoint paths per query, so that a malicious peer on one path cannot misdirect the query (ADR-0013). A value of 1 gives standard
+    /// Kademlia.
+    /// </summary>
     public int DisjointPaths { get; init; } = 3;
 
     /// <inheritdoc cref="KademliaLimits.MaxConcurrentQueries"/>
@@ -45,7 +48,7 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.MaxConcurrentRequests"/>
     public int MaxConcurrentRequests { get; init; } = KademliaLimits.MaxConcurrentRequests;
 
-    /// <summary>How long a stream may lie idle before the next request goes over it. js-libp2p closes one after 10 s.</summary>
+    /// <summary>The maximum idle time after which a stream can still be reused for a request. js-libp2p closes idle streams after 10 s.</summary>
     public TimeSpan StreamReuseTime { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc cref="KademliaLimits.MaxIdleStreams"/>
@@ -57,28 +60,30 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.QueryTimeout"/>
     public TimeSpan QueryTimeout { get; init; } = KademliaLimits.QueryTimeout;
 
-    /// <summary>How much longer a query for a value or an address looks for a better one after the first.</summary>
+    /// <summary>The time for which a value or address query continues to look for a better result after the first one.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Values from different peers after which a query for a value ends.</summary>
+    /// <summary>The number of values from distinct peers after which a value query ends.</summary>
     public int Quorum { get; init; } = 16;
 
-    /// <summary>Between refreshes of the routing table.</summary>
+    /// <summary>The interval between routing table refreshes.</summary>
     public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Between announcements of what this peer provides and of records that it put.</summary>
+    /// <summary>The interval at which this peer republishes its provider records and the records that it put.</summary>
     public TimeSpan RepublishInterval { get; init; } = TimeSpan.FromHours(22);
 
-    /// <summary>How long a provider is remembered after its announcement.</summary>
+    /// <summary>The time for which a provider record is stored after its announcement.</summary>
     public TimeSpan ProviderTimeToLive { get; init; } = TimeSpan.FromHours(48);
 
-    /// <summary>How long a record is remembered after it was put.</summary>
+    /// <summary>The time for which a record is stored after it was put.</summary>
     public TimeSpan RecordTimeToLive { get; init; } = TimeSpan.FromHours(48);
 
     /// <inheritdoc cref="KademliaLimits.StreamIdleTimeout"/>
     public TimeSpan StreamIdleTimeout { get; init; } = KademliaLimits.StreamIdleTimeout;
 
-    /// <summary>A full bucket's least recently seen peer is only doubted after this long.</summary>
+    /// <summary>
+    /// The time since a routing table peer was last seen after which it is pinged to check that it is alive, for example when its bucket is full.
+    /// </summary>
     public TimeSpan QuestionableAfter { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <inheritdoc cref="KademliaLimits.MaxPeersPerIpGroup"/>
@@ -90,7 +95,7 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.ToleratedOffences"/>
     public int ToleratedOffences { get; init; } = KademliaLimits.ToleratedOffences;
 
-    /// <summary>How long a peer is shunned after its last offence, and how long offences count.</summary>
+    /// <summary>The time for which a peer stays banned after its latest offense. Offenses also expire after this time.</summary>
     public TimeSpan OffencePause { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <inheritdoc cref="KademliaLimits.RequestsPerMinuteAndPeer"/>

@@ -1,74 +1,73 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>What a query receives.</summary>
+/// <summary>An input to the query state machine.</summary>
 internal abstract record QueryEvent
 {
-    /// <summary>A peer answered and named peers that it holds to be closer.</summary>
+    /// <summary>A peer responded with a list of closer peers.</summary>
     public sealed record Answered(PeerId Peer, IReadOnlyList<PeerId> Closer) : QueryEvent;
 
-    /// <summary>A peer could not be reached, or its answer was no good.</summary>
+    /// <summary>A peer was unreachable or returned an invalid response.</summary>
     public sealed record Failed(PeerId Peer) : QueryEvent;
 
-    /// <summary>Time went by.</summary>
+    /// <summary>A timer fired.</summary>
     public sealed record Tick : QueryEvent;
 
-    /// <summary>Whoever asked has what was sought.</summary>
+    /// <summary>The caller found its result and stops the query.</summary>
     public sealed record Stop : QueryEvent;
 }
 
-/// <summary>What a query wants done.</summary>
+/// <summary>An action requested by the query state machine.</summary>
 internal abstract record QueryEffect
 {
     /// <summary>Send the request to a peer.</summary>
     public sealed record Ask(PeerId Peer) : QueryEffect;
 
-    /// <summary>Do not wait for this peer any longer.</summary>
+    /// <summary>Stop waiting for a peer's response.</summary>
     public sealed record GiveUp(PeerId Peer) : QueryEffect;
 
-    /// <summary>The query has ended; emitted once, last.</summary>
+    /// <summary>The query has finished. Emitted once, as the last effect.</summary>
     public sealed record Finished(QueryEnd Why) : QueryEffect;
 }
 
-/// <summary>Why a query ended.</summary>
+/// <summary>The reason that a query ended.</summary>
 internal enum QueryEnd
 {
-    /// <summary>The k closest that can be reached have answered, or nobody is left to ask.</summary>
+    /// <summary>The k closest reachable peers responded, or no peers are left to query.</summary>
     Converged,
 
-    /// <summary>It was stopped.</summary>
+    /// <summary>The caller stopped the query.</summary>
     Stopped,
 
-    /// <summary>Its time was up.</summary>
+    /// <summary>The query timed out.</summary>
     TimedOut,
 }
 
-/// <summary>Bounds of a query; the defaults are libp2p's where it has one.</summary>
+/// <summary>The limits of a query. The defaults match libp2p's where it defines one.</summary>
 internal sealed record QueryLimits
 {
     public int K { get; init; } = 20;
 
     public int Alpha { get; init; } = 10;
 
-    /// <summary>d: paths that share no peer (Baumgart, Mies: S/Kademlia, 2007).</summary>
+    /// <summary>d: the number of disjoint paths, which share no peer (Baumgart, Mies: S/Kademlia, 2007).</summary>
     public int DisjointPaths { get; init; } = 3;
 
     public TimeSpan RpcTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     public TimeSpan QueryTimeout { get; init; } = TimeSpan.FromSeconds(180);
 
-    /// <summary>Peers that are asked at most, an equal share by each path, so that invented ones cannot lead it on.</summary>
+    /// <summary>The maximum number of requests, divided equally among the paths, so that fake peers cannot prolong the query indefinitely.</summary>
     public int MaxRequests { get; init; } = 256;
 
-    /// <summary>Peers that are remembered at most, an equal share by each path.</summary>
+    /// <summary>The maximum number of candidate peers, divided equally among the paths.</summary>
     public int MaxPeers { get; init; } = 1024;
 }
 
 /// <summary>
-/// Kademlia's iterative lookup as a state machine without I/O, along disjoint paths: each path begins with its share of
-/// the nearest known peers and goes on only with peers that its own answers named, so that who lies on one path cannot
-/// lead the others astray. No peer is asked by two; what a path's neighbour has asked already counts for it as well. At
-/// most alpha peers are asked at once over all paths. It always ends: every peer is asked once, requests and peers are
-/// bounded, and so is time. Not thread-safe.
+/// Kademlia's iterative lookup over disjoint paths, implemented as a state machine without I/O. Each path starts with a share of the closest known peers and
+/// continues only with peers from its own responses, so a malicious peer on one path cannot misdirect the other paths. Each peer is queried at most once, and
+/// its response or failure counts for every path that lists it. At most alpha requests are in flight across all paths. The query always terminates because
+/// requests, peers and time are bounded. This type is not thread-safe.
 /// </summary>
 internal sealed class KademliaQuery
 {
@@ -78,32 +77,32 @@ internal sealed class KademliaQuery
     private readonly DateTimeOffset _endsAt;
     private readonly Dictionary<PeerId, QueryCandidate> _known = [];
 
-    // In the order in which they were asked, so that the first is the next to be late.
+    // Ordered by request time, so the first entry is the next to time out.
     private readonly LinkedList<QueryCandidate> _waiting = new();
     private QueryPath[] _paths = [];
     private int _turn;
 
-    /// <summary>A query for <paramref name="target"/>, begun at <paramref name="now"/>; <see cref="Start"/> sets it going.</summary>
+    /// <summary>Creates a query for <paramref name="target"/> whose timeout starts at <paramref name="now"/>. Call <see cref="Start"/> to run it.</summary>
     public KademliaQuery(DhtKey target, PeerId self, QueryLimits limits, DateTimeOffset now) =>
         (_target, _self, _limits, _endsAt) = (target, self, limits, now + limits.QueryTimeout);
 
-    /// <summary>The nearest peers that answered, nearest first, at most k.</summary>
+    /// <summary>The k closest peers that responded, closest first. There may be fewer than k.</summary>
     public IReadOnlyList<PeerId> Closest => [.. Nearest().Select(c => c.Peer)];
 
-    /// <summary>True after <see cref="QueryEffect.Finished"/>.</summary>
+    /// <summary>Whether <see cref="QueryEffect.Finished"/> has been emitted.</summary>
     public bool IsFinished { get; private set; }
 
-    /// <summary>Requests made.</summary>
+    /// <summary>The number of requests sent.</summary>
     public int Requests { get; private set; }
 
-    /// <summary>The longest chain of answers that led to one of <see cref="Closest"/>; 0 when the first peers were it.</summary>
+    /// <summary>The maximum number of hops to a peer in <see cref="Closest"/>, or 0 if all of them were seed peers.</summary>
     public int Hops => Nearest().Select(c => c.Hops).DefaultIfEmpty().Max();
 
-    /// <summary>When a <see cref="QueryEvent.Tick"/> is needed at the latest.</summary>
+    /// <summary>The deadline for the next <see cref="QueryEvent.Tick"/>.</summary>
     public DateTimeOffset NextTick =>
         _waiting.First is { } first && first.Value.AskedAt + _limits.RpcTimeout < _endsAt ? first.Value.AskedAt + _limits.RpcTimeout : _endsAt;
 
-    /// <summary>Begins with the nearest peers that are known, dealt out to the paths in turn.</summary>
+    /// <summary>Starts the query, assigning the seed peers to the paths round-robin, closest first.</summary>
     public IReadOnlyList<QueryEffect> Start(IEnumerable<PeerId> seeds, DateTimeOffset now)
     {
         var nearest = seeds.Where(p => p != _self).Distinct().OrderBy(p => DhtKey.Of(p).DistanceTo(_target)).ToList();
@@ -117,7 +116,7 @@ internal sealed class KademliaQuery
         return Advance(now, []);
     }
 
-    /// <summary>Takes an event in and says what to do.</summary>
+    /// <summary>Processes an event and returns the resulting effects.</summary>
     public IReadOnlyList<QueryEffect> Handle(QueryEvent e, DateTimeOffset now)
     {
         if (IsFinished)
@@ -154,7 +153,7 @@ internal sealed class KademliaQuery
             return;
         }
 
-        // Paths forget what they have no room for; those that were asked are bounded by the requests.
+        // A full path evicts only unqueried candidates. The request limit bounds the number of queried candidates.
         if (!_known.TryGetValue(peer, out var candidate))
         {
             candidate = new QueryCandidate(peer);
@@ -197,7 +196,7 @@ internal sealed class KademliaQuery
             Complete(first.Value.Peer, QueryCandidateState.Failed);
         }
 
-        // In turn and each at most its share of alpha, so that a path of silent peers does not hold up the others.
+        // Serve the paths round-robin, each limited to its share of alpha, so that a path of unresponsive peers cannot block the other paths.
         var share = (_limits.Alpha + _paths.Length - 1) / _paths.Length;
         for (var idle = 0; idle < _paths.Length && _waiting.Count < _limits.Alpha; _turn++)
         {

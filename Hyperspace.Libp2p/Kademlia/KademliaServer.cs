@@ -5,9 +5,9 @@ using static Hyperspace.Libp2p.Kademlia.Wire.Message.Types;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>What becomes of a request.</summary>
-/// <param name="Reply">What to answer, or null for nothing.</param>
-/// <param name="Refusal">Why it is refused; the stream is reset then.</param>
+/// <summary>The result of handling a Kademlia request.</summary>
+/// <param name="Reply">The response to send, or null to send none.</param>
+/// <param name="Refusal">The reason that the request was rejected, or null. A rejection resets the stream.</param>
 internal readonly record struct ServerReply(Message? Reply, string? Refusal)
 {
     public static readonly ServerReply None;
@@ -18,18 +18,19 @@ internal readonly record struct ServerReply(Message? Reply, string? Refusal)
 }
 
 /// <summary>
-/// What a peer holds of the DHT, and its answers: (message, sender, now) → reply. No I/O, no clock; not thread-safe.
+/// Holds a peer's DHT state and computes the response to each request: (message, sender, now) → reply. This type does no I/O, reads no clock and is not
+/// thread-safe.
 /// </summary>
-/// <param name="self">This peer.</param>
-/// <param name="options">Limits and validators.</param>
-/// <param name="addressesOf">Known addresses of a peer, this one included.</param>
+/// <param name="self">This peer's id.</param>
+/// <param name="options">The limits and validators.</param>
+/// <param name="addressesOf">Returns the known addresses of a peer, which may be this peer.</param>
 internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<PeerId, IReadOnlyList<Multiaddr>> addressesOf)
 {
     private readonly HashSet<DhtKey> _provided = [];
     private readonly RequestRates<PeerId> _requests = new(options.RequestsPerMinuteAndPeer, KademliaLimits.MaxRatedPeers);
     private readonly RequestRates<PeerId> _writes = new(options.WritesPerMinuteAndPeer, KademliaLimits.MaxRatedPeers);
 
-    /// <summary>Peers that serve the protocol.</summary>
+    /// <summary>The routing table of DHT server peers.</summary>
     public RoutingTable Table { get; set; } =
         new(
             DhtKey.Of(self),
@@ -41,10 +42,10 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             }
         );
 
-    /// <summary>Peers that returned bad records.</summary>
+    /// <summary>The tracker of peers that returned invalid records.</summary>
     public Offences Offences { get; } = new(options.ToleratedOffences, options.OffencePause, KademliaLimits.MaxOffenders);
 
-    /// <summary>Records held.</summary>
+    /// <summary>The stored records.</summary>
     public ValueStore Records { get; } =
         new(
             DhtKey.Of(self),
@@ -57,29 +58,29 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             )
         );
 
-    /// <summary>Providers held, this peer excepted.</summary>
+    /// <summary>The stored provider records, excluding this peer's own.</summary>
     public ProviderStore Providers { get; } =
         new(DhtKey.Of(self), options.MaxProviderKeys, options.MaxProvidersPerKey, options.MaxKeysPerProvider, options.ProviderTimeToLive);
 
-    /// <summary>This peer provides a key from now on, or no longer.</summary>
+    /// <summary>Sets whether this peer provides a key.</summary>
     public void SetProvided(ReadOnlySpan<byte> multihash, bool provided)
     {
         var key = DhtKey.Of(multihash);
         _ = provided ? _provided.Add(key) : _provided.Remove(key);
     }
 
-    /// <summary>Known providers of a key, this peer first if it is one.</summary>
+    /// <summary>Returns the known providers of a key, starting with this peer if it is a provider.</summary>
     public IReadOnlyList<PeerAddresses> ProvidersOf(ReadOnlySpan<byte> multihash, DateTimeOffset now)
     {
         var others = Providers.Get(multihash, now);
         return _provided.Contains(DhtKey.Of(multihash)) ? [new PeerAddresses(self, addressesOf(self)), .. others] : others;
     }
 
-    /// <summary>The validator of a key's namespace, if there is one.</summary>
+    /// <summary>Returns the validator for a key's namespace, or null if there is none.</summary>
     public IRecordValidator? ValidatorOf(ReadOnlySpan<byte> key) =>
         KademliaMessages.NamespaceOf(key) is { } name ? options.Validators.GetValueOrDefault(name) ?? options.OtherNamespaces : null;
 
-    /// <summary>Drops what is too old.</summary>
+    /// <summary>Removes expired records and provider records.</summary>
     public void Expire(DateTimeOffset now)
     {
         Records.Expire(now);
@@ -87,24 +88,24 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     }
 
     /// <summary>
-    /// Stores a value unless it is refused or the one that is held is better. <paramref name="source"/> is who put it;
-    /// null for this peer itself. Returns what is held afterwards, or why it was refused.
+    /// Stores a value unless it is rejected or the stored value is better. <paramref name="source"/> is the peer that put the value, or null for this peer.
+    /// Returns the value now stored, or the reason for the rejection.
     /// </summary>
     public (ReadOnlyMemory<byte> Held, string? Refusal) Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PeerId? source, DateTimeOffset now)
     {
         if (key.Length > options.MaxKeyBytes || value.Length > options.MaxRecordBytes)
         {
-            return (default, $"A record has a key of at most {options.MaxKeyBytes} and a value of at most {options.MaxRecordBytes} bytes.");
+            return (default, $"Record too large: the maximum is {options.MaxKeyBytes} bytes for the key and {options.MaxRecordBytes} bytes for the value.");
         }
 
         if (ValidatorOf(key.Span) is not { } validator)
         {
-            return (default, "No validator is known for the key's namespace; keys have the form /namespace/name.");
+            return (default, "No validator is registered for the key's namespace. Keys must have the form /namespace/name.");
         }
 
         if (!validator.IsValid(key.Span, value.Span))
         {
-            return (default, "The validator of the key's namespace refuses the value.");
+            return (default, "The validator for the key's namespace rejected the value.");
         }
 
         if (Held(key.Span, now) is { } held && !held.Value.Span.SequenceEqual(value.Span) && validator.Select(key.Span, [held.Value, value]) == 0)
@@ -112,10 +113,13 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             return (held.Value, null);
         }
 
-        return Records.Put(key.Span, value.Span, source, now) ? (value, null) : (default, "The store is full of records that are closer.");
+        return Records.Put(key.Span, value.Span, source, now) ? (value, null) : (default, "The record store is full, and the stored records are closer to this peer.");
     }
 
-    /// <summary>The record that is held under a key, if its validator still takes it: some expire by themselves.</summary>
+    /// <summary>
+    /// Returns the record stored under a key, or null if there is none. The record is validated again and removed if invalid, because some records have their
+    /// own expiry.
+    /// </summary>
     public (ReadOnlyMemory<byte> Value, DateTimeOffset ReceivedAt)? Held(ReadOnlySpan<byte> key, DateTimeOffset now)
     {
         var held = Records.Get(key, now);
@@ -128,7 +132,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         return held;
     }
 
-    /// <summary>Notes that a peer's answer held a record that its validator refuses; a peer that goes on is dropped.</summary>
+    /// <summary>Records that a peer returned an invalid record. A repeat offender is removed from the routing table.</summary>
     public void Offend(PeerId peer, DateTimeOffset now)
     {
         if (Offences.Add(peer, now))
@@ -137,18 +141,18 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         }
     }
 
-    /// <summary>Answers a request.</summary>
+    /// <summary>Handles a request and returns the reply.</summary>
     public ServerReply Handle(Message message, PeerId from, DateTimeOffset now)
     {
         var writes = message.Type is MessageType.PutValue or MessageType.AddProvider;
         if (!_requests.TryTake(from, now) || (writes && !_writes.TryTake(from, now)))
         {
-            return ServerReply.Refused("The peer asks too often.");
+            return ServerReply.Refused("Request rate limit exceeded.");
         }
 
         if (message.Key.Length > options.MaxKeyBytes || (message.Key.IsEmpty && message.Type != MessageType.Ping))
         {
-            return ServerReply.Refused($"A key has 1 to {options.MaxKeyBytes} bytes.");
+            return ServerReply.Refused($"Invalid key: expected 1 to {options.MaxKeyBytes} bytes.");
         }
 
         return message.Type switch
@@ -159,7 +163,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             MessageType.AddProvider => AddProvider(message, from, now),
             MessageType.GetValue => GetValue(message, from, now),
             MessageType.PutValue => PutValue(message, from, now),
-            _ => ServerReply.Refused("The message is of no known type."),
+            _ => ServerReply.Refused("Unknown message type."),
         };
     }
 
@@ -176,7 +180,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         return reply;
     }
 
-    // A peer that is sought by its id may be known although it serves nothing: clients are found this way.
+    // The target peer's addresses may be known even if it is not a DHT server. This is how DHT clients are found.
     private static PeerId? Target(ReadOnlySpan<byte> key)
     {
         try
@@ -194,7 +198,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         var reply = KademliaMessages.GetProviders(message.Key.Span);
         foreach (var provider in ProvidersOf(message.Key.Span, now))
         {
-            // Room is left for the closer peers: an answer that is too long would be worth nothing.
+            // Reserve space for the closer peers, because the requester would reject an oversized response.
             if (reply.CalculateSize() > options.MaxMessageBytes / 2)
             {
                 break;
@@ -211,10 +215,10 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     {
         if (message.Key.Length != 34 || message.Key[0] != 0x12 || message.Key[1] != 0x20)
         {
-            return ServerReply.Refused("Only keys that are a SHA-256 multihash (34 bytes) can be provided.");
+            return ServerReply.Refused("Invalid provider key: expected a SHA-256 multihash (34 bytes).");
         }
 
-        // A peer speaks only for itself; without an address nobody could reach it.
+        // A peer can only announce itself as a provider, and it must include an address to be reachable.
         foreach (var provider in KademliaMessages.FromWire(message.ProviderPeers, options.K, options.MaxAddressesPerPeer))
         {
             if (provider.Peer == from && provider.Addresses.Count > 0)
@@ -242,7 +246,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
     {
         if (message.Record is not { } record || record.Key != message.Key)
         {
-            return ServerReply.Refused("A record must be there, and under the message's key.");
+            return ServerReply.Refused("Invalid PUT_VALUE request: the record is missing or its key does not match the message key.");
         }
 
         var (held, refusal) = Put(record.Key.Memory, record.Value.Memory, from, now);
@@ -251,7 +255,7 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
             return ServerReply.Refused(refusal);
         }
 
-        // The sender compares: it gets its record back as it came, or the better one.
+        // Return the sender's record unchanged, or the better stored record. The sender compares the values.
         var reply = new Message
         {
             Type = MessageType.PutValue,
@@ -266,7 +270,9 @@ internal sealed class KademliaServer(PeerId self, KademliaOptions options, Func<
         return reply;
     }
 
-    /// <summary>The peers of the table nearest to a point, the requester excepted; a few more than k, since some may have no address.</summary>
+    /// <summary>
+    /// Returns the routing table peers closest to a key, excluding the requester. Returns slightly more than k, because some peers may have no known address.
+    /// </summary>
     public IEnumerable<PeerId> Closer(DhtKey target, PeerId requester) => Table.Closest(target, options.K + 2).Where(p => p != requester);
 
     private void AddCloser(Message reply, PeerId from, PeerId? target)

@@ -7,9 +7,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// libp2p's Kademlia DHT (libp2p/specs kad-dht) over a switch: keeps a routing table of peers that serve the protocol,
-/// answers requests (in server mode), and looks things up. What this peer knows itself is always consulted first, so
-/// that a network of one works and answers at once.
+/// The libp2p Kademlia DHT (libp2p/specs kad-dht) over a switch. Maintains a routing table of DHT server peers, serves requests in server mode, and runs
+/// lookups. Local data is always checked first, so a single-peer network works and responds immediately.
 /// </summary>
 public sealed class KademliaService : IContentRouting, IAsyncDisposable
 {
@@ -24,13 +23,13 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     private readonly Lock _modeGate = new();
     private int _disposed;
 
-    /// <summary>Joins the DHT over <paramref name="switch"/>: peers that it meets come into the routing table by themselves.</summary>
+    /// <summary>Joins the DHT over <paramref name="switch"/>. Identified DHT server peers are added to the routing table automatically.</summary>
     /// <param name="switch">The switch.</param>
-    /// <param name="options">Settings; null for the defaults, which know no record namespace.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="random">Chooses keys to refresh buckets with; used by one thread at a time.</param>
-    /// <param name="store">Where the routing table outlives the process; null for nowhere.</param>
-    /// <param name="logger">The log.</param>
+    /// <param name="options">The options, or null for the defaults, which have no record validators.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="random">The random source for bucket refresh keys. Used by one thread at a time.</param>
+    /// <param name="store">The store that persists the routing table across restarts, or null to disable persistence.</param>
+    /// <param name="logger">The logger.</param>
     public KademliaService(
         ISwitch @switch,
         KademliaOptions? options = null,
@@ -56,12 +55,12 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         _maintenance.Start(_stopping.Token);
     }
 
-    /// <summary>Rounds of refreshing the table and announcing what is due that were completed.</summary>
+    /// <summary>The number of completed refresh and republish rounds.</summary>
     internal int Refreshes => _maintenance.Rounds;
 
     /// <summary>
-    /// Server or client; may change at any time, and others hear of it through Identify: a client stands in no routing
-    /// table. What a client held as a server stays here, and counts again when it comes back.
+    /// The DHT mode, which can be changed at any time. Other peers learn of a change through Identify and remove clients from their routing tables. Records
+    /// stored in server mode are retained in client mode and served again after a return to server mode.
     /// </summary>
     public KademliaMode Mode
     {
@@ -82,7 +81,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     public int RoutingTableSize => _node.Locked(s => s.Table.Count);
 
     /// <inheritdoc/>
-    /// <exception cref="ArgumentException">The key is no SHA-256 multihash.</exception>
+    /// <exception cref="ArgumentException">The key is not a SHA-256 multihash.</exception>
     public async Task<int> ProvideAsync(ReadOnlyMemory<byte> multihash, CancellationToken cancellationToken = default)
     {
         ThrowIfNoMultihash(multihash.Span);
@@ -99,7 +98,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    /// <exception cref="ArgumentException">The key is no SHA-256 multihash.</exception>
+    /// <exception cref="ArgumentException">The key is not a SHA-256 multihash.</exception>
     public async IAsyncEnumerable<PeerAddresses> FindProvidersAsync(
         ReadOnlyMemory<byte> multihash,
         int limit,
@@ -127,7 +126,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
             yield return provider;
         }
 
-        // What it writes is bounded by limit: the search stops there.
+        // The channel is bounded in practice, because the search stops at the limit.
         Task SearchAsync(ChannelWriter<PeerAddresses> found, CancellationToken stop)
         {
             return _node.LookupAsync(multihash, KademliaMessages.GetProviders(multihash.Span), null, Collect, stop);
@@ -162,7 +161,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
 
         if (!held.Span.SequenceEqual(value.Span))
         {
-            throw new ArgumentException("A better value for the key is held already; get it and put one that supersedes it.", nameof(value));
+            throw new ArgumentException("A better value is already stored for this key. Get that value and put a value that supersedes it.", nameof(value));
         }
 
         return await _maintenance.AnnounceRecordAsync(key, stop.Token).ConfigureAwait(false);
@@ -178,7 +177,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     /// <inheritdoc/>
     public IAsyncEnumerable<ReadOnlyMemory<byte>> SearchValueAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken = default)
     {
-        // What it writes is bounded by the query: at most one value per answer.
+        // The channel is bounded in practice, because the query writes at most one value per response.
         return Streamed<ReadOnlyMemory<byte>>(
             async (found, stop) =>
             {
@@ -208,10 +207,10 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
                 ? new PeerAddresses(peer, addresses)
                 : null;
 
-        // A peer that has just dialed this one has told no address yet.
+        // A peer that has just dialed this peer may not have reported any address yet.
         bool IsReached() => _node.IsConnected(peer) && _node.AddressesOf(peer).Count > 0;
 
-        // Others may name any address; that the peer itself answers proves one. It is asked next, being the closest.
+        // Other peers can report any address, so only a connection to the target confirms one. The target is the closest peer, so it is queried next.
         void Check(LookupReply reply, KademliaLookup lookup)
         {
             if (IsReached())
@@ -225,7 +224,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         }
     }
 
-    /// <summary>Stops answering, looking up and announcing.</summary>
+    /// <summary>Stops serving requests, running lookups and republishing.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
@@ -242,7 +241,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     {
         if (multihash.Length != 34 || multihash[0] != 0x12 || multihash[1] != 0x20)
         {
-            throw new ArgumentException("A provider key is a SHA-256 multihash: 12 20 and 32 bytes.", nameof(multihash));
+            throw new ArgumentException("Invalid provider key: expected a SHA-256 multihash (0x12 0x20 followed by 32 bytes).", nameof(multihash));
         }
     }
 
@@ -259,7 +258,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         }
     }
 
-    /// <summary>What a search finds while it runs; it is abandoned when nobody reads on.</summary>
+    /// <summary>Yields a search's results while it runs. The search is canceled when the caller stops enumerating.</summary>
     private async IAsyncEnumerable<T> Streamed<T>(
         Func<ChannelWriter<T>, CancellationToken, Task> search,
         [EnumeratorCancellation] CancellationToken cancellationToken
@@ -320,7 +319,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
             }
         }
 
-        // A peer that is away may be dialled again: it stays until it fails to answer.
+        // A disconnected peer can be dialed again, so it stays in the table until it fails to respond.
         public void PeerDisconnected(PeerId peer) { }
     }
 }

@@ -1,18 +1,17 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Peers that returned records which their validator refuses. One such answer may be an old record of an honest holder;
-/// a peer that goes on is shunned for a while. Bounded: the peer whose last offence is oldest is forgotten first. Time is
-/// passed in; not thread-safe.
+/// Tracks peers that returned invalid records and temporarily bans repeat offenders. A single invalid record may just be an outdated record from an honest
+/// peer. At capacity, the peer whose latest offense is oldest is evicted. The caller supplies the time. This type is not thread-safe.
 /// </summary>
-/// <param name="tolerated">Offences, none longer apart than the pause, before a peer is shunned.</param>
-/// <param name="pause">How long offences count and a peer is shunned after its last.</param>
-/// <param name="maxPeers">Peers that are remembered.</param>
+/// <param name="tolerated">The number of offenses allowed before a ban. The count resets after a gap of at least the ban duration.</param>
+/// <param name="pause">The time after a peer's latest offense at which its ban ends and its offenses expire.</param>
+/// <param name="maxPeers">The maximum number of peers to track.</param>
 internal sealed class Offences(int tolerated, TimeSpan pause, int maxPeers)
 {
     private readonly Dictionary<PeerId, (int Count, DateTimeOffset Last)> _peers = [];
 
-    /// <summary>Notes an offence; true when the peer is shunned from now on.</summary>
+    /// <summary>Records an offense. Returns true if the peer is now banned.</summary>
     public bool Add(PeerId peer, DateTimeOffset now)
     {
         var count = _peers.TryGetValue(peer, out var known) && now - known.Last < pause ? known.Count + 1 : 1;
@@ -25,6 +24,6 @@ internal sealed class Offences(int tolerated, TimeSpan pause, int maxPeers)
         return count > tolerated;
     }
 
-    /// <summary>True while a peer is shunned.</summary>
+    /// <summary>Returns whether a peer is banned.</summary>
     public bool IsShunned(PeerId peer, DateTimeOffset now) => _peers.TryGetValue(peer, out var known) && known.Count > tolerated && now - known.Last < pause;
 }

@@ -3,9 +3,8 @@ using Hyperspace.Libp2p.ContentRouting;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Who provides which key, bounded in keys, in providers per key and in keys per provider. When there are too many
-/// keys, those farthest from this peer go first; when one key or one provider has too many entries, the oldest.
-/// Time is passed in; not thread-safe.
+/// Stores provider records, with limits on keys, providers per key and keys per provider. When there are too many keys, the keys farthest from this peer are
+/// evicted. When a key or provider has too many entries, the oldest is evicted. The caller supplies the time. This type is not thread-safe.
 /// </summary>
 internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPerKey, int maxKeysPerProvider, TimeSpan timeToLive)
 {
@@ -13,10 +12,10 @@ internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPe
     private readonly SortedSet<DhtKey> _byDistance = [];
     private readonly Dictionary<PeerId, Dictionary<DhtKey, DateTimeOffset>> _keysOf = [];
 
-    /// <summary>Keys with providers.</summary>
+    /// <summary>The number of keys that have providers.</summary>
     public int Count => _byKey.Count;
 
-    /// <summary>Notes that a peer provides a key, or still does.</summary>
+    /// <summary>Adds or refreshes a provider record.</summary>
     public void Add(ReadOnlySpan<byte> key, PeerAddresses provider, DateTimeOffset now)
     {
         var distance = DhtKey.Of(key).DistanceTo(self);
@@ -42,13 +41,13 @@ internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPe
         }
     }
 
-    /// <summary>Providers of a key that were announced within the time to live, newest first.</summary>
+    /// <summary>Returns the unexpired providers of a key, newest first.</summary>
     public IReadOnlyList<PeerAddresses> Get(ReadOnlySpan<byte> key, DateTimeOffset now) =>
         _byKey.TryGetValue(DhtKey.Of(key).DistanceTo(self), out var providers)
             ? [.. providers.Values.Where(p => now - p.AddedAt < timeToLive).OrderByDescending(p => p.AddedAt).Select(p => p.Provider)]
             : [];
 
-    /// <summary>Drops what is too old.</summary>
+    /// <summary>Removes expired provider records.</summary>
     public void Expire(DateTimeOffset now) =>
         _byKey
             .SelectMany(k => k.Value.Where(p => now - p.Value.AddedAt >= timeToLive).Select(p => (k.Key, Provider: p.Key)))

@@ -1,54 +1,54 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>A peer that a query asked, or may ask; the paths that heard of it share one.</summary>
+/// <summary>A peer that a query has contacted or may contact. All paths that list the peer share one instance.</summary>
 internal sealed class QueryCandidate(PeerId peer)
 {
     public PeerId Peer { get; } = peer;
 
     public QueryCandidateState State { get; set; }
 
-    /// <summary>The path that asked it; null before that.</summary>
+    /// <summary>The path that sent the request to this candidate, or null if no request was sent.</summary>
     public QueryPath? Owner { get; set; }
 
-    /// <summary>Answers that led to it, on the path that asked it.</summary>
+    /// <summary>The number of hops to this candidate on the path that queried it.</summary>
     public int Hops { get; set; }
 
     public DateTimeOffset AskedAt { get; set; }
 }
 
-/// <summary>What became of a candidate.</summary>
+/// <summary>The state of a query candidate.</summary>
 internal enum QueryCandidateState
 {
-    /// <summary>Not asked yet.</summary>
+    /// <summary>The candidate has not been queried yet.</summary>
     Heard,
 
-    /// <summary>Asked.</summary>
+    /// <summary>A request to the candidate is in flight.</summary>
     Waiting,
 
-    /// <summary>Answered.</summary>
+    /// <summary>The candidate responded.</summary>
     Answered,
 
-    /// <summary>Could not be reached, or its answer was no good.</summary>
+    /// <summary>The candidate was unreachable or returned an invalid response.</summary>
     Failed,
 }
 
 /// <summary>
-/// One of a query's disjoint paths: the peers that its own answers named, nearest first. It is done when the k nearest
-/// of them that did not fail have answered, whichever path asked them.
+/// One of a query's disjoint paths: the candidates from its own responses, closest first. The path is complete when its k closest candidates that have not
+/// failed have responded, regardless of which path queried them.
 /// </summary>
-/// <param name="k">k.</param>
-/// <param name="maxPeers">Peers that are remembered; the farthest that were not asked are forgotten first.</param>
+/// <param name="k">The number of closest candidates that must respond.</param>
+/// <param name="maxPeers">The maximum number of candidates. The farthest unqueried candidate is evicted first.</param>
 internal sealed class QueryPath(int k, int maxPeers)
 {
     private readonly SortedList<DhtKey, (QueryCandidate Candidate, int Hops)> _candidates = [];
 
-    /// <summary>Requests that this path made.</summary>
+    /// <summary>The number of requests sent by this path.</summary>
     public int Requests { get; set; }
 
-    /// <summary>Requests of this path that have no answer yet.</summary>
+    /// <summary>The number of in-flight requests on this path.</summary>
     public int Waiting { get; set; }
 
-    /// <summary>Takes a peer in that is so far from the target; the first to name it counts.</summary>
+    /// <summary>Adds a candidate at the given distance from the target. Duplicates are ignored.</summary>
     public void AddCandidate(DhtKey distance, QueryCandidate candidate, int hops)
     {
         if (_candidates.ContainsKey(distance) || (_candidates.Count >= maxPeers && !MakeRoom(distance)))
@@ -59,7 +59,9 @@ internal sealed class QueryPath(int k, int maxPeers)
         _candidates.Add(distance, (candidate, hops));
     }
 
-    /// <summary>The next peer to ask and the answers that led to it, among the k nearest that did not fail; null when there is none.</summary>
+    /// <summary>
+    /// Returns the next candidate to query and its hop count, or null if there is none. Only the k closest candidates that have not failed are considered.
+    /// </summary>
     public (QueryCandidate Candidate, int Hops)? Next()
     {
         var alive = 0;

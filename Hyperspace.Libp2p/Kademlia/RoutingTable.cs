@@ -2,45 +2,48 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>A peer of the routing table.</summary>
+/// <summary>A routing table entry.</summary>
 /// <param name="Peer">The peer.</param>
-/// <param name="Group">The group of IP addresses that it was last seen at; null when that counts for nothing.</param>
-/// <param name="LastSeen">When it was last known to be alive.</param>
-/// <param name="LastUseful">When an answer of it last named peers to a query.</param>
-/// <param name="Failures">Requests in a row that it failed to answer.</param>
+/// <param name="Group">The address block at which the peer was last seen, or null if the peer is exempt from IP diversity limits.</param>
+/// <param name="LastSeen">The time at which the peer was last known to be alive.</param>
+/// <param name="LastUseful">The time at which the peer last returned closer peers to a query.</param>
+/// <param name="Failures">The number of consecutive requests to which the peer did not respond.</param>
 internal sealed record RoutingEntry(PeerId Peer, AddressBlock? Group, DateTimeOffset LastSeen, DateTimeOffset LastUseful, int Failures)
 {
-    /// <summary>Its point in the key space.</summary>
+    /// <summary>The peer's position in the key space.</summary>
     public DhtKey Key => DhtKey.Of(Peer);
 }
 
-/// <summary>What became of a peer that was seen.</summary>
-/// <param name="Table">The table after.</param>
-/// <param name="Present">True when the peer is in the table, false when its bucket is full and it waits as a replacement, or too many peers
-/// of its IP group are there.</param>
-/// <param name="Questionable">For a full bucket: its least recently seen peer, to be pinged and dropped if it does not answer.</param>
+/// <summary>The result of marking a peer as seen in the routing table.</summary>
+/// <param name="Table">The updated table.</param>
+/// <param name="Present">
+/// True if the peer is in the table. False if it went to the replacement cache of a full bucket, or if its IP group is at the limit.
+/// </param>
+/// <param name="Questionable">
+/// The least recently seen peer of a full bucket, or null. The caller should ping this peer and remove it if it does not respond.
+/// </param>
 internal readonly record struct SeenResult(RoutingTable Table, bool Present, RoutingEntry? Questionable);
 
-/// <summary>Bounds of a routing table.</summary>
+/// <summary>The limits of a routing table.</summary>
 internal sealed record RoutingTableLimits
 {
-    /// <summary>k.</summary>
+    /// <summary>The maximum number of peers per bucket (k).</summary>
     public int BucketSize { get; init; } = 20;
 
-    /// <summary>Unanswered requests in a row after which a peer is dropped.</summary>
+    /// <summary>The number of consecutive failed requests after which a peer is removed.</summary>
     public int MaxFailures { get; init; } = 3;
 
-    /// <summary>Peers of one IP group in the whole table, those who wait included.</summary>
+    /// <summary>The maximum number of peers from one IP group in the table, including the replacement caches.</summary>
     public int MaxPerIpGroup { get; init; } = 3;
 
-    /// <summary>Peers of one IP group in one bucket, those who wait included.</summary>
+    /// <summary>The maximum number of peers from one IP group in one bucket, including its replacement cache.</summary>
     public int MaxPerIpGroupAndBucket { get; init; } = 2;
 }
 
 /// <summary>
-/// Kademlia's k-buckets, immutable: bucket i holds at most k peers that share exactly i leading bits with this peer.
-/// Peers that are in a bucket stay while they answer, because a peer that has been up long stays up long
-/// (Maymounkov, Mazières 2002, section 2.2); newcomers to a full bucket wait, newest first, for one to be dropped.
+/// An immutable Kademlia routing table. Bucket i holds at most k peers that share exactly i leading bits with this peer. Peers stay in their bucket while they
+/// respond, because long-lived peers tend to stay online (Maymounkov, Mazières 2002, section 2.2). New peers for a full bucket go to a replacement cache, and
+/// the newest is promoted when a peer is removed.
 /// </summary>
 internal sealed class RoutingTable
 {
@@ -48,32 +51,32 @@ internal sealed class RoutingTable
     private readonly DhtKey _self;
     private readonly RoutingTableLimits _limits;
 
-    // As long as the deepest bucket that was ever used.
+    // The array extends only to the deepest bucket used so far.
     private readonly ImmutableArray<Bucket> _buckets;
 
-    /// <summary>An empty table of the peer at <paramref name="self"/>.</summary>
+    /// <summary>Creates an empty table for the peer whose key is <paramref name="self"/>.</summary>
     public RoutingTable(DhtKey self, RoutingTableLimits limits)
         : this(self, limits, [], 0) { }
 
     private RoutingTable(DhtKey self, RoutingTableLimits limits, ImmutableArray<Bucket> buckets, int count) =>
         (_self, _limits, _buckets, Count) = (self, limits, buckets, count);
 
-    /// <summary>Peers in the table, those who wait excluded.</summary>
+    /// <summary>The number of peers in the table, excluding the replacement caches.</summary>
     public int Count { get; }
 
-    /// <summary>All peers of the table, the least close first.</summary>
+    /// <summary>All entries in the table, from the farthest bucket to the closest.</summary>
     public IEnumerable<RoutingEntry> Entries => _buckets.SelectMany(b => b.Live);
 
-    /// <summary>Prefix lengths whose buckets hold peers, ascending.</summary>
+    /// <summary>The common prefix lengths of the non-empty buckets, in ascending order.</summary>
     public IEnumerable<int> OccupiedBuckets => Enumerable.Range(0, _buckets.Length).Where(i => _buckets[i].Live.Length > 0);
 
-    /// <summary>True when the peer is in the table.</summary>
+    /// <summary>Returns whether the peer is in the table.</summary>
     public bool Contains(PeerId peer) => Find(peer).Index >= 0;
 
-    /// <summary>Notes that a peer that serves the protocol is alive.</summary>
+    /// <summary>Records that a DHT server peer is alive, adding it to the table if possible.</summary>
     /// <param name="peer">The peer.</param>
-    /// <param name="group">The IP group that it was seen at, if any.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="group">The address block at which the peer was seen, or null.</param>
+    /// <param name="now">The current time.</param>
     public SeenResult Seen(PeerId peer, AddressBlock? group, DateTimeOffset now)
     {
         var (at, index) = Find(peer);
@@ -90,7 +93,7 @@ internal sealed class RoutingTable
                 return new SeenResult(With(at, new Bucket(live.SetItem(index, live[index] with { LastSeen = now, Failures = 0 }), waiting), 0), true, null);
             }
 
-            // It moved: it is judged anew.
+            // The peer's address block changed, so apply the IP group limits again.
             return Removed(peer).Seen(peer, group, now);
         }
 
@@ -110,7 +113,7 @@ internal sealed class RoutingTable
         return new SeenResult(With(at, new Bucket(live, others.Add(entry)), 0), false, live.MinBy(e => e.LastSeen));
     }
 
-    /// <summary>Notes that a peer's answer named peers.</summary>
+    /// <summary>Records that a peer's response contained closer peers.</summary>
     public RoutingTable Useful(PeerId peer, DateTimeOffset now)
     {
         var (at, index) = Find(peer);
@@ -119,7 +122,7 @@ internal sealed class RoutingTable
             : With(at, _buckets[at] with { Live = _buckets[at].Live.SetItem(index, _buckets[at].Live[index] with { LastUseful = now }) }, 0);
     }
 
-    /// <summary>Notes that a peer did not answer; at the limit it is dropped and the newest that waits takes its place.</summary>
+    /// <summary>Records that a peer did not respond. At the failure limit, the peer is removed and the newest replacement is promoted.</summary>
     public RoutingTable Failed(PeerId peer)
     {
         var (at, index) = Find(peer);
@@ -133,7 +136,7 @@ internal sealed class RoutingTable
         return entry.Failures < _limits.MaxFailures ? With(at, new Bucket(live.SetItem(index, entry), waiting), 0) : Removed(peer);
     }
 
-    /// <summary>Drops a peer; the newest that waits takes its place.</summary>
+    /// <summary>Returns a table without the peer, promoting the newest replacement.</summary>
     public RoutingTable Removed(PeerId peer)
     {
         var (at, index) = Find(peer);
@@ -147,10 +150,10 @@ internal sealed class RoutingTable
         return waiting.IsEmpty ? With(at, new Bucket(live, waiting), -1) : With(at, new Bucket(live.Add(waiting[^1]), waiting.RemoveAt(waiting.Length - 1)), 0);
     }
 
-    /// <summary>The peers nearest to <paramref name="target"/>, nearest first.</summary>
+    /// <summary>Returns the peers closest to <paramref name="target"/>, closest first.</summary>
     public IReadOnlyList<PeerId> Closest(DhtKey target, int count)
     {
-        // The bucket of the target's prefix and those after it lie nearer than all before it; then each before it in turn.
+        // The target's bucket and all deeper buckets are closer than any shallower bucket. Shallower buckets follow in descending order.
         var at = Math.Min(_self.CommonPrefixLength(target), DhtKey.Bits - 1);
         var found = new List<(DhtKey Distance, PeerId Peer)>();
         Add(at);
@@ -209,7 +212,7 @@ internal sealed class RoutingTable
     private readonly record struct Bucket(ImmutableArray<RoutingEntry> Live, ImmutableArray<RoutingEntry> Waiting);
 }
 
-/// <summary>A search that <see cref="ImmutableArray{T}"/> lacks.</summary>
+/// <summary>Adds a predicate search to <see cref="ImmutableArray{T}"/>.</summary>
 internal static class ImmutableArraySearch
 {
     public static int FindIndex<T>(this ImmutableArray<T> items, Func<T, bool> match)

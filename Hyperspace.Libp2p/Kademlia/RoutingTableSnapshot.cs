@@ -4,34 +4,36 @@ using Hyperspace.Libp2p.Kademlia.Wire;
 
 namespace Hyperspace.Libp2p.Kademlia;
 
-/// <summary>Where a routing table outlives the process. The bytes are <see cref="RoutingTableSnapshot"/>'s.</summary>
+/// <summary>Persists a routing table across restarts, in the <see cref="RoutingTableSnapshot"/> format.</summary>
 public interface IRoutingTableStore
 {
-    /// <summary>What was saved last, or null. No more than <see cref="RoutingTableSnapshot.MaxBytes"/> are of use.</summary>
-    /// <exception cref="IOException">It cannot be read; the peer starts without.</exception>
+    /// <summary>
+    /// Loads the latest snapshot, or returns null if there is none. Snapshots larger than <see cref="RoutingTableSnapshot.MaxBytes"/> are ignored.
+    /// </summary>
+    /// <exception cref="IOException">The snapshot cannot be read. The peer starts with an empty table.</exception>
     ValueTask<ReadOnlyMemory<byte>?> LoadAsync(CancellationToken cancellationToken);
 
-    /// <summary>Saves, whole or not at all.</summary>
-    /// <exception cref="IOException">It cannot be written; the peer runs on.</exception>
+    /// <summary>Saves a snapshot atomically.</summary>
+    /// <exception cref="IOException">The snapshot cannot be written. The peer continues to run.</exception>
     ValueTask SaveAsync(ReadOnlyMemory<byte> snapshot, CancellationToken cancellationToken);
 }
 
 /// <summary>
-/// The saved form of a routing table: protobuf, a version, peers and their addresses, bounded. Whatever else it finds there, it reads as no
-/// peers.
+/// The persisted format of a routing table: a size-limited protobuf message with a version, the peers and their addresses. Unrecognized data is decoded as an
+/// empty list.
 /// </summary>
 public static class RoutingTableSnapshot
 {
-    /// <summary>The longest snapshot that is read or written, in bytes.</summary>
+    /// <summary>The maximum size of a snapshot that is read or written, in bytes.</summary>
     public const int MaxBytes = 256 * 1024;
 
-    /// <summary>Peers that are saved.</summary>
+    /// <summary>The maximum number of peers in a snapshot.</summary>
     public const int MaxPeers = 256;
 
     private const uint Version = 1;
     private const int MaxAddresses = 8;
 
-    /// <summary>The bytes; peers that do not fit are left out from the end.</summary>
+    /// <summary>Encodes a snapshot. Peers that do not fit are omitted from the end of the list.</summary>
     public static byte[] Encode(IEnumerable<PeerAddresses> peers)
     {
         ArgumentNullException.ThrowIfNull(peers);
@@ -39,7 +41,7 @@ public static class RoutingTableSnapshot
         var size = saved.CalculateSize();
         foreach (var peer in peers.Take(MaxPeers).Select(p => KademliaMessages.ToWire(p with { Addresses = [.. p.Addresses.Take(MaxAddresses)] })))
         {
-            // Tag and length take at most four bytes more.
+            // The tag and length add at most four bytes.
             size += peer.CalculateSize() + 4;
             if (size > MaxBytes)
             {
@@ -52,7 +54,7 @@ public static class RoutingTableSnapshot
         return saved.ToByteArray();
     }
 
-    /// <summary>The peers; none when the bytes are damaged, too many or of another version.</summary>
+    /// <summary>Decodes a snapshot. Returns an empty list if the bytes are corrupt, too large or from another version.</summary>
     public static IReadOnlyList<PeerAddresses> Decode(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.Length > MaxBytes)

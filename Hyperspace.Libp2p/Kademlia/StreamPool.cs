@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Streams on which a request was answered and that may carry the next one to the same peer, which saves opening and
-/// negotiating one: one per peer, bounded in number, closed when they lie idle.
+/// A pool of idle Kademlia streams. Reusing a stream for the next request to the same peer avoids opening and negotiating a new stream. The pool is bounded,
+/// holds one stream per peer, and closes streams after an idle timeout.
 /// </summary>
 internal sealed class StreamPool : IAsyncDisposable
 {
@@ -14,17 +14,17 @@ internal sealed class StreamPool : IAsyncDisposable
     private readonly ITimer _sweep;
     private bool _disposed;
 
-    /// <summary>An empty pool.</summary>
-    /// <param name="maxStreams">Streams that may lie idle at once.</param>
-    /// <param name="maxIdle">How long one may.</param>
-    /// <param name="time">The clock.</param>
+    /// <summary>Creates an empty pool.</summary>
+    /// <param name="maxStreams">The maximum number of idle streams.</param>
+    /// <param name="maxIdle">The maximum time that a stream can stay idle.</param>
+    /// <param name="time">The time provider.</param>
     public StreamPool(int maxStreams, TimeSpan maxIdle, TimeProvider time)
     {
         (_maxStreams, _maxIdle, _time) = (maxStreams, maxIdle, time);
         _sweep = time.CreateTimer(_ => _ = CloseAsync(Late()), null, maxIdle, maxIdle);
     }
 
-    /// <summary>Takes the idle stream to a peer out; null when there is none.</summary>
+    /// <summary>Removes and returns the idle stream to a peer, or returns null if there is none.</summary>
     public IPeerStream? Take(PeerId peer)
     {
         lock (_gate)
@@ -33,7 +33,7 @@ internal sealed class StreamPool : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives a stream back whose last answer was read whole; it is closed when there is no room for it.</summary>
+    /// <summary>Returns a stream to the pool after its last response was read in full. The stream is closed if the pool cannot hold it.</summary>
     public async ValueTask ReturnAsync(IPeerStream stream)
     {
         lock (_gate)
@@ -47,7 +47,7 @@ internal sealed class StreamPool : IAsyncDisposable
         await CloseAsync([stream]).ConfigureAwait(false);
     }
 
-    /// <summary>Closes what is idle, and takes nothing back any more.</summary>
+    /// <summary>Closes the idle streams and stops accepting returned streams.</summary>
     public async ValueTask DisposeAsync()
     {
         List<IPeerStream> all;
@@ -73,7 +73,7 @@ internal sealed class StreamPool : IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or ObjectDisposedException)
             {
-                // The other side was first.
+                // The remote peer already closed the stream.
                 stream.Reset();
             }
         }

@@ -4,8 +4,8 @@ using Hyperspace.Libp2p.Kademlia.Wire;
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// One search for the best value under a key: takes valid values until a quorum has answered with one or the closest are
-/// asked, and gives the best to those who hold a worse one (libp2p/specs kad-dht, entry correction).
+/// A search for the best value of a key. Collects valid values until a quorum of peers has returned one or the closest peers have been queried. Then sends the
+/// best value to the peers that returned a worse value (libp2p/specs kad-dht, entry correction).
 /// </summary>
 internal sealed class ValueSearch
 {
@@ -27,15 +27,15 @@ internal sealed class ValueSearch
         TimeProvider time
     ) => (_key, _validator, _node, _maintenance, _options, _time) = (key, validator, node, maintenance, options, time);
 
-    /// <summary>A search that did not begin; null when no record can be under that key.</summary>
+    /// <summary>Creates a search without starting it. Returns null if the key is too long or has no validator.</summary>
     public static ValueSearch? For(ReadOnlyMemory<byte> key, KademliaNode node, KademliaMaintenance maintenance, KademliaOptions options, TimeProvider time) =>
         key.Length <= options.MaxKeyBytes && node.Locked(s => s.ValidatorOf(key.Span)) is { } validator
             ? new ValueSearch(key, validator, node, maintenance, options, time)
             : null;
 
-    /// <summary>Searches once and returns the best value, if any.</summary>
-    /// <param name="better">Sees each value that is better than those before.</param>
-    /// <param name="cancellationToken">Abandons the search.</param>
+    /// <summary>Runs the search and returns the best value, or null if none is found.</summary>
+    /// <param name="better">Called for each value that is better than all previous values.</param>
+    /// <param name="cancellationToken">Cancels the search.</param>
     public async Task<ReadOnlyMemory<byte>?> RunAsync(Action<ReadOnlyMemory<byte>>? better, CancellationToken cancellationToken)
     {
         var own = _node.Locked(s => s.Held(_key.Span, _time.GetUtcNow()))?.Value;
@@ -79,7 +79,7 @@ internal sealed class ValueSearch
         }
     }
 
-    // Holders of something worse get the best, so that the next one to ask finds it sooner.
+    // Send the best value to peers that store a worse one, so that later queries find it sooner.
     private void Correct(ReadOnlyMemory<byte>? own)
     {
         if (_best is not { } best)

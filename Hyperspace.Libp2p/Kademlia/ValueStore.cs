@@ -1,9 +1,9 @@
 namespace Hyperspace.Libp2p.Kademlia;
 
 /// <summary>
-/// Records that this peer holds for the network, bounded in count and bytes, in all and per peer that put them. When it is
-/// full, the records farthest from this peer go first, since others are closer to them. Records that this peer put
-/// itself (pinned) stay and do not count. Time is passed in; not thread-safe.
+/// Stores DHT records for other peers, with count and size limits in total and per source peer. When the store is full, the records farthest from this peer are
+/// evicted first, because other peers are closer to them. Records put by this peer are pinned: they are never evicted and do not count toward the limits. The
+/// caller supplies the time. This type is not thread-safe.
 /// </summary>
 internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
 {
@@ -11,17 +11,17 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
     private readonly Share _all = new();
     private readonly Dictionary<PeerId, Share> _bySource = [];
 
-    /// <summary>Records held, pinned ones included.</summary>
+    /// <summary>The number of stored records, including pinned records.</summary>
     public int Count => _entries.Count;
 
-    /// <summary>Bytes of keys and values held for others.</summary>
+    /// <summary>The total size of the keys and values stored for other peers, in bytes.</summary>
     public long Bytes => _all.Bytes;
 
-    /// <summary>Stores or replaces a record. False when it was too far away to be kept.</summary>
+    /// <summary>Adds or replaces a record. Returns false if the record was evicted immediately because of its distance.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="source">Who put it; null for this peer itself, whose records stay.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="source">The peer that put the record, or null for this peer, whose records are pinned.</param>
+    /// <param name="now">The current time.</param>
     public bool Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, PeerId? source, DateTimeOffset now)
     {
         var distance = DhtKey.Of(key).DistanceTo(self);
@@ -45,14 +45,14 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
         return _entries.ContainsKey(distance);
     }
 
-    /// <summary>The value and when it was received, or null when there is none or it is too old.</summary>
+    /// <summary>Returns a record's value and receive time, or null if the record is absent or expired.</summary>
     public (ReadOnlyMemory<byte> Value, DateTimeOffset ReceivedAt)? Get(ReadOnlySpan<byte> key, DateTimeOffset now) =>
         _entries.TryGetValue(DhtKey.Of(key).DistanceTo(self), out var entry) && entry.IsAlive(now, limits.TimeToLive) ? (entry.Value, entry.ReceivedAt) : null;
 
-    /// <summary>Drops a record.</summary>
+    /// <summary>Removes a record.</summary>
     public void Remove(ReadOnlySpan<byte> key) => Remove(DhtKey.Of(key).DistanceTo(self));
 
-    /// <summary>Drops what is too old.</summary>
+    /// <summary>Removes expired records.</summary>
     public void Expire(DateTimeOffset now) => _entries.Where(e => !e.Value.IsAlive(now, limits.TimeToLive)).Select(e => e.Key).ToList().ForEach(Remove);
 
     private void Trim(Share share, int maxRecords, long maxBytes)
@@ -108,10 +108,10 @@ internal sealed class ValueStore(DhtKey self, ValueStoreLimits limits)
     }
 }
 
-/// <summary>Bounds of a <see cref="ValueStore"/>.</summary>
-/// <param name="MaxRecords">Records held for others.</param>
-/// <param name="MaxBytes">Bytes of their keys and values.</param>
-/// <param name="MaxRecordsPerPeer">Records held for one peer.</param>
-/// <param name="MaxBytesPerPeer">Bytes of its keys and values.</param>
-/// <param name="TimeToLive">How long a record is held after it was put.</param>
+/// <summary>The limits of a <see cref="ValueStore"/>.</summary>
+/// <param name="MaxRecords">The maximum number of records stored for other peers.</param>
+/// <param name="MaxBytes">The maximum total size of the keys and values stored for other peers, in bytes.</param>
+/// <param name="MaxRecordsPerPeer">The maximum number of records stored for one peer.</param>
+/// <param name="MaxBytesPerPeer">The maximum total size of the keys and values stored for one peer, in bytes.</param>
+/// <param name="TimeToLive">The time for which a record is stored after it was put.</param>
 internal sealed record ValueStoreLimits(int MaxRecords, long MaxBytes, int MaxRecordsPerPeer, long MaxBytesPerPeer, TimeSpan TimeToLive);

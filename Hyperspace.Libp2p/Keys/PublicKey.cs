@@ -3,8 +3,8 @@ using NSec.Cryptography;
 namespace Hyperspace.Libp2p.Keys;
 
 /// <summary>
-/// An Ed25519 public key in libp2p's clothes (libp2p/specs peer-ids: protobuf <c>{Type=1, Data=2}</c>, deterministic).
-/// RSA, ECDSA and secp256k1 identities are refused: no Hyperspace peer has one.
+/// An Ed25519 public key with libp2p's deterministic protobuf encoding, <c>{Type=1, Data=2}</c> (libp2p/specs peer-ids). RSA, ECDSA and secp256k1 keys are
+/// rejected because no Hyperspace peer uses them.
 /// </summary>
 public sealed class PublicKey : IEquatable<PublicKey>
 {
@@ -18,26 +18,26 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// <summary>The raw 32-byte Ed25519 key.</summary>
     public ReadOnlyMemory<byte> Raw => _raw;
 
-    /// <summary>The peer id of the holder: identity multihash of the protobuf encoding.</summary>
+    /// <summary>The key's peer id, which is the identity multihash of its protobuf encoding.</summary>
     public PeerId PeerId => _peerId ??= PeerId.FromPublicKey(this);
 
-    /// <summary>Takes a raw 32-byte Ed25519 key. Bytes that are no point of the curve make a key under which no signature verifies.</summary>
-    /// <exception cref="FormatException">Not 32 bytes.</exception>
+    /// <summary>Creates a public key from 32 raw Ed25519 bytes. If the bytes are not a point on the curve, no signature verifies with the key.</summary>
+    /// <exception cref="FormatException">The key is not 32 bytes long.</exception>
     public static PublicKey FromRaw(ReadOnlySpan<byte> raw) => new(raw.ToArray(), Import(raw));
 
-    /// <summary>Reads libp2p's protobuf form (36 bytes for Ed25519).</summary>
-    /// <exception cref="FormatException">Another key type, or damaged bytes.</exception>
+    /// <summary>Parses a public key from libp2p's protobuf encoding (36 bytes for Ed25519).</summary>
+    /// <exception cref="FormatException">The key type is not supported, or the bytes are malformed.</exception>
     public static PublicKey FromProtobuf(ReadOnlySpan<byte> encoded) => FromRaw(RawOf(encoded));
 
-    /// <summary>libp2p's deterministic protobuf form: <c>08 01 12 20</c> and the 32 bytes.</summary>
+    /// <summary>Returns libp2p's deterministic protobuf encoding: <c>08 01 12 20</c> followed by the 32 key bytes.</summary>
     public byte[] ToProtobuf() => [.. Ed25519Prefix, .. _raw];
 
-    /// <summary>True when <paramref name="signature"/> (64 bytes) is this key's Ed25519 signature over <paramref name="data"/>.</summary>
+    /// <summary>Returns whether <paramref name="signature"/> (64 bytes) is this key's Ed25519 signature of <paramref name="data"/>.</summary>
     public bool Verify(ReadOnlySpan<byte> data, ReadOnlySpan<byte> signature) =>
         signature.Length == 64 && SignatureAlgorithm.Ed25519.Verify(_key, data, signature);
 
-    /// <summary>Judges libp2p's protobuf form without keeping the key.</summary>
-    /// <exception cref="FormatException">As <see cref="FromProtobuf"/>.</exception>
+    /// <summary>Validates a protobuf-encoded public key without retaining it.</summary>
+    /// <exception cref="FormatException">The key is invalid, as described for <see cref="FromProtobuf"/>.</exception>
     internal static void ThrowIfNoKey(ReadOnlySpan<byte> encoded) => Import(RawOf(encoded));
 
     /// <inheritdoc/>
@@ -52,10 +52,10 @@ public sealed class PublicKey : IEquatable<PublicKey>
     private static ReadOnlySpan<byte> RawOf(ReadOnlySpan<byte> encoded) =>
         encoded.Length == 36 && encoded.StartsWith(Ed25519Prefix)
             ? encoded[4..]
-            : throw new FormatException("Only Ed25519 public keys in libp2p's 36-byte protobuf form are supported.");
+            : throw new FormatException("Unsupported public key: expected an Ed25519 key in libp2p's 36-byte protobuf encoding.");
 
     private static NSec.Cryptography.PublicKey Import(ReadOnlySpan<byte> raw) =>
         NSec.Cryptography.PublicKey.TryImport(SignatureAlgorithm.Ed25519, raw, KeyBlobFormat.RawPublicKey, out var key)
             ? key!
-            : throw new FormatException("An Ed25519 public key has 32 bytes.");
+            : throw new FormatException("Invalid Ed25519 public key: expected 32 bytes.");
 }

@@ -1,4 +1,4 @@
 namespace Hyperspace.Libp2p.MulticastDns;
 
-/// <summary>The bytes are no DNS message.</summary>
+/// <summary>Thrown when a packet is not a valid DNS message.</summary>
 public sealed class DnsException(string message) : ProtocolViolationException(message);

@@ -4,18 +4,18 @@ using System.Text;
 namespace Hyperspace.Libp2p.MulticastDns;
 
 /// <summary>
-/// Reads DNS messages (RFC 1035). A compression pointer must lead backwards, so that names end; names have at most 255 bytes, messages
-/// at most <see cref="MaxLength"/> and <see cref="MaxEntries"/> entries.
+/// Parses DNS messages (RFC 1035). Compression pointers must point backward, so parsing a name always terminates. Names are limited to 255 bytes, and messages
+/// to <see cref="MaxLength"/> bytes and <see cref="MaxEntries"/> entries.
 /// </summary>
 internal ref struct DnsReader
 {
-    /// <summary>Longest message, in bytes (RFC 6762 section 17).</summary>
+    /// <summary>The maximum message size, in bytes (RFC 6762 section 17).</summary>
     public const int MaxLength = 9000;
 
-    /// <summary>Questions and records of one message.</summary>
+    /// <summary>The maximum total number of questions and records in a message.</summary>
     public const int MaxEntries = 256;
 
-    /// <summary>Longest label of a name, in bytes.</summary>
+    /// <summary>The maximum length of a label in a name, in bytes.</summary>
     public const int MaxLabel = 63;
 
     private const int MaxName = 255;
@@ -25,13 +25,13 @@ internal ref struct DnsReader
 
     private DnsReader(ReadOnlySpan<byte> message) => _message = message;
 
-    /// <summary>Reads a message; records of types other than PTR and TXT are left out.</summary>
-    /// <exception cref="DnsException">The bytes are no DNS message, or exceed a bound.</exception>
+    /// <summary>Parses a message, skipping records other than PTR and TXT.</summary>
+    /// <exception cref="DnsException">The bytes are not a valid DNS message or exceed a limit.</exception>
     public static DnsMessage Read(ReadOnlySpan<byte> message)
     {
         if (message.Length > MaxLength)
         {
-            throw new DnsException($"A DNS message has at most {MaxLength} bytes.");
+            throw new DnsException($"The DNS message exceeds the maximum of {MaxLength} bytes.");
         }
 
         var reader = new DnsReader(message);
@@ -40,7 +40,7 @@ internal ref struct DnsReader
         var (questions, answers, authorities, additionals) = (reader.Read16(), reader.Read16(), reader.Read16(), reader.Read16());
         if (questions + answers + authorities + additionals > MaxEntries)
         {
-            throw new DnsException($"A DNS message has at most {MaxEntries} entries.");
+            throw new DnsException($"The DNS message exceeds the maximum of {MaxEntries} entries.");
         }
 
         var asked = new List<DnsQuestion>();
@@ -67,7 +67,7 @@ internal ref struct DnsReader
             var end = Read16() + _position;
             if (end > _message.Length)
             {
-                throw new DnsException("The DNS record is cut off.");
+                throw new DnsException("The DNS record is truncated.");
             }
 
             switch (type)
@@ -85,7 +85,7 @@ internal ref struct DnsReader
 
             if (_position != end)
             {
-                throw new DnsException("The DNS record is longer or shorter than it says.");
+                throw new DnsException("The DNS record's data does not match its declared length.");
             }
         }
 
@@ -100,7 +100,7 @@ internal ref struct DnsReader
             var length = ReadByte();
             if (_position + length > end)
             {
-                throw new DnsException("A text of the DNS record is cut off.");
+                throw new DnsException("A string in the DNS TXT record is truncated.");
             }
 
             texts.Add(Encoding.UTF8.GetString(_message.Slice(_position, length)));
@@ -131,15 +131,15 @@ internal ref struct DnsReader
                 var target = ((length & 0x3f) << 8) | At(at++);
                 after ??= at;
 
-                // Strictly before all that was read of this name so far: that cannot go round.
-                at = target < earliest ? earliest = target : throw new DnsException("A compression pointer must lead backwards.");
+                // The target must precede every part of this name read so far, which rules out loops.
+                at = target < earliest ? earliest = target : throw new DnsException("Invalid DNS name: a compression pointer must point backward.");
                 continue;
             }
 
             total += length + 1;
             if (length > MaxLabel || total > MaxName || at + length > _message.Length)
             {
-                throw new DnsException("The DNS name is too long, cut off, or of a kind that is not known.");
+                throw new DnsException("The DNS name is too long, is truncated, or has an unsupported label type.");
             }
 
             name.Append(name.Length == 0 ? "" : ".").Append(Encoding.UTF8.GetString(_message.Slice(at, length)));
@@ -147,7 +147,7 @@ internal ref struct DnsReader
         }
     }
 
-    private readonly byte At(int position) => position < _message.Length ? _message[position] : throw new DnsException("The DNS message is cut off.");
+    private readonly byte At(int position) => position < _message.Length ? _message[position] : throw new DnsException("The DNS message is truncated.");
 
     private byte ReadByte() => At(_position++);
 
@@ -155,7 +155,7 @@ internal ref struct DnsReader
     {
         if (_position + 2 > _message.Length)
         {
-            throw new DnsException("The DNS message is cut off.");
+            throw new DnsException("The DNS message is truncated.");
         }
 
         var value = BinaryPrimitives.ReadUInt16BigEndian(_message[_position..]);

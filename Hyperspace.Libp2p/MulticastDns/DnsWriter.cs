@@ -3,14 +3,14 @@ using System.Text;
 
 namespace Hyperspace.Libp2p.MulticastDns;
 
-/// <summary>Writes DNS messages, names in full.</summary>
+/// <summary>Encodes DNS messages without name compression.</summary>
 internal static class DnsWriter
 {
     private const ushort Response = 0x8400;
     private const ushort InternetClass = 1;
 
-    /// <summary>The message's bytes.</summary>
-    /// <exception cref="ArgumentException">A label is empty or longer than 63 bytes, or a text longer than 255.</exception>
+    /// <summary>Encodes a message.</summary>
+    /// <exception cref="ArgumentException">A label is empty or longer than 63 bytes, or a TXT string is longer than 255 bytes.</exception>
     public static byte[] Write(DnsMessage message)
     {
         using var stream = new MemoryStream();

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.MulticastDns;
 
 /// <summary>
-/// Finds the peers of the same network (libp2p/specs discovery/mdns) over IPv4, tells them of this one, and dials those that are new.
-/// Anybody there can say anything: what is found counts only after the secured dial.
+/// Discovers peers on the local network with multicast DNS over IPv4 (libp2p/specs discovery/mdns). Advertises this peer and dials newly discovered peers.
+/// Packets are untrusted, so a discovered peer is accepted only after the secure handshake.
 /// </summary>
 public sealed class MdnsDiscovery : IAsyncDisposable
 {
@@ -41,12 +41,12 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         _running = Task.WhenAll(Task.Run(ReceiveAsync), Task.Run(AskAsync), Task.Run(AnswerAsync));
     }
 
-    /// <summary>Starts to ask and to answer.</summary>
-    /// <param name="peers">The switch, which dials whom it finds.</param>
-    /// <param name="options">Where to ask.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="logger">The log.</param>
-    /// <exception cref="IOException">No interface takes part in multicast.</exception>
+    /// <summary>Starts sending queries and responding to other peers' queries.</summary>
+    /// <param name="peers">The switch that dials discovered peers.</param>
+    /// <param name="options">The mDNS options, or null for the defaults.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="logger">The logger.</param>
+    /// <exception cref="IOException">The UDP port is unavailable, or no network interface supports multicast.</exception>
     public static MdnsDiscovery Start(ISwitch peers, MdnsOptions? options = null, TimeProvider? time = null, ILogger<MdnsDiscovery>? logger = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
@@ -61,21 +61,21 @@ public sealed class MdnsDiscovery : IAsyncDisposable
             var joined = Interfaces(options).Where(i => Joins(socket, options.Group, i)).ToArray();
             return joined.Length > 0
                 ? new MdnsDiscovery(peers, options, time ?? TimeProvider.System, logger ?? NullLogger<MdnsDiscovery>.Instance, socket, joined)
-                : throw new IOException("No interface of this machine takes part in multicast.");
+                : throw new IOException("No network interface could join the mDNS multicast group.");
         }
         catch (Exception e)
         {
             socket.Dispose();
             if (e is SocketException)
             {
-                throw new IOException($"Multicast DNS cannot use UDP port {options.Port}: {e.Message}", e);
+                throw new IOException($"Failed to use UDP port {options.Port} for multicast DNS: {e.Message}", e);
             }
 
             throw;
         }
     }
 
-    /// <summary>Asks and answers no more.</summary>
+    /// <summary>Stops sending queries and responses.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_stop.IsCancellationRequested)
@@ -124,8 +124,8 @@ public sealed class MdnsDiscovery : IAsyncDisposable
             }
             catch (SocketException e)
             {
-                // Longer than any message, or an interface went away.
-                _logger.LogDebug("A multicast packet was not received: {Reason}", e.Message);
+                // The packet exceeded the maximum message size, or an interface went down.
+                _logger.LogDebug("Failed to receive an mDNS packet: {Reason}", e.Message);
             }
             catch (OperationCanceledException)
             {
@@ -150,7 +150,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
             }
             catch (DnsException e)
             {
-                _logger.LogDebug("A multicast packet of {Source} is skipped: {Reason}", source, e.Message);
+                _logger.LogDebug("Ignored an invalid mDNS packet from {Source}: {Reason}", source, e.Message);
                 return;
             }
 
@@ -166,7 +166,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         }
     }
 
-    /// <summary>Answers when an answer is due; reading goes on meanwhile.</summary>
+    /// <summary>Sends each response when it is due, without blocking the receive loop.</summary>
     private async Task AnswerAsync()
     {
         try
@@ -220,7 +220,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
             return;
         }
 
-        // One at a time: which interface a packet leaves by is an option of the socket.
+        // Sends are serialized because the outgoing interface is a socket option.
         await _sending.WaitAsync(_stop.Token).ConfigureAwait(false);
         try
         {
@@ -233,7 +233,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
                 }
                 catch (SocketException e)
                 {
-                    _logger.LogDebug("No multicast from {Interface}: {Reason}", local, e.Message);
+                    _logger.LogDebug("Failed to send an mDNS packet on {Interface}: {Reason}", local, e.Message);
                 }
             }
         }
@@ -280,7 +280,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
                 }
                 catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
                 {
-                    _logger.LogDebug("{Peer} was found but not reached at {Address}: {Reason}", found.Peer, address, e.Message);
+                    _logger.LogDebug("Failed to dial discovered peer {Peer} at {Address}: {Reason}", found.Peer, address, e.Message);
                 }
             }
         }

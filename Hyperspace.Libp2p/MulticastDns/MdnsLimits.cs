@@ -1,17 +1,17 @@
 namespace Hyperspace.Libp2p.MulticastDns;
 
-/// <summary>What peers of the local network may cost: any host there can send packets.</summary>
+/// <summary>Resource limits for mDNS discovery. Any host on the local network can send packets.</summary>
 public static class MdnsLimits
 {
-    /// <summary>Peers that are remembered, so as not to dial each again at every answer.</summary>
+    /// <summary>The maximum number of recently dialed peers that are tracked to avoid redialing on every response.</summary>
     public const int MaxPeers = 256;
 
-    /// <summary>Packets of one host that are read per minute.</summary>
+    /// <summary>The maximum number of packets processed per host per minute.</summary>
     public const int PacketsPerMinutePerHost = 600;
 
-    /// <summary>Hosts whose packets are counted at once; meanwhile those of others are not read.</summary>
+    /// <summary>The maximum number of hosts tracked by the rate limiter. At the limit, packets from untracked hosts are ignored.</summary>
     public const int MaxHosts = 256;
 
-    /// <summary>Found peers that are dialed at once.</summary>
+    /// <summary>The maximum number of concurrent dials to discovered peers.</summary>
     public const int MaxDials = 4;
 }

@@ -2,10 +2,10 @@ using System.Net;
 
 namespace Hyperspace.Libp2p.MulticastDns;
 
-/// <summary>How peers of the same network find each other.</summary>
+/// <summary>Options for mDNS peer discovery on the local network.</summary>
 public sealed record MdnsOptions
 {
-    /// <summary>The DNS-SD name of the service (libp2p/specs discovery/mdns); those with another name do not hear of each other.</summary>
+    /// <summary>The DNS-SD service name (libp2p/specs discovery/mdns). Peers with different service names do not discover each other.</summary>
     public string ServiceName { get; init; } = "_p2p._udp.local";
 
     /// <summary>The multicast group.</summary>
@@ -14,10 +14,10 @@ public sealed record MdnsOptions
     /// <summary>The UDP port.</summary>
     public int Port { get; init; } = 5353;
 
-    /// <summary>This machine's IPv4 addresses on whose interfaces it asks and answers; empty: those of all interfaces that are up, loopback too.</summary>
+    /// <summary>The local IPv4 addresses of the interfaces to use. If empty, all active interfaces are used, including loopback.</summary>
     public IReadOnlyList<IPAddress> Interfaces { get; init; } = [];
 
-    /// <summary>Between two questions.</summary>
+    /// <summary>The interval between queries.</summary>
     public TimeSpan QueryInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <inheritdoc cref="MdnsLimits.MaxPeers"/>

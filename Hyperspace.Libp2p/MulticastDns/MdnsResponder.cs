@@ -3,18 +3,18 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.MulticastDns;
 
-/// <summary>A peer that was found, with the addresses that it gave.</summary>
-/// <param name="Peer">Who; nothing proves it before it is dialed.</param>
-/// <param name="Addresses">Where, each without its <c>/p2p</c>.</param>
+/// <summary>A peer discovered through mDNS, with its advertised addresses.</summary>
+/// <param name="Peer">The peer id, which is unverified until the peer is dialed.</param>
+/// <param name="Addresses">The peer's addresses, without the <c>/p2p</c> component.</param>
 internal sealed record FoundPeer(PeerId Peer, IReadOnlyList<Multiaddr> Addresses);
 
 /// <summary>
-/// Peer discovery over multicast DNS without sockets (libp2p/specs discovery/mdns): what a packet tells, and when and how to answer.
-/// Answers go to all, so one a second is enough however many ask (RFC 6762 section 6). Not thread-safe.
+/// The mDNS discovery logic, without sockets (libp2p/specs discovery/mdns). Parses packets, and schedules and builds responses. Responses are multicast, so one
+/// per second is enough for any number of queries (RFC 6762 section 6). This type is not thread-safe.
 /// </summary>
-/// <param name="local">This peer, which is not news to itself.</param>
-/// <param name="serviceName">The service's name.</param>
-/// <param name="instance">This peer's random label, 32 to 63 characters.</param>
+/// <param name="local">This peer's id, which is excluded from the discovery results.</param>
+/// <param name="serviceName">The DNS-SD service name.</param>
+/// <param name="instance">This peer's random instance label, 32 to 63 characters long.</param>
 internal sealed class MdnsResponder(PeerId local, string serviceName, string instance)
 {
     private const string Prefix = "dnsaddr=";
@@ -26,13 +26,13 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
     private DateTimeOffset _mayAnswerAt = DateTimeOffset.MinValue;
     private bool _asked;
 
-    /// <summary>The packet that asks all others.</summary>
+    /// <summary>Creates the query packet for the service.</summary>
     public byte[] Query() => DnsWriter.Write(new DnsMessage(false, [new DnsQuestion(serviceName, DnsType.Pointer)], [], []));
 
-    /// <summary>Reads a packet and returns whom it tells of; a question makes an answer due.</summary>
+    /// <summary>Parses a packet and returns the peers that it advertises. A query for the service schedules a response.</summary>
     /// <param name="packet">The packet.</param>
-    /// <param name="source">Where it came from. Addresses out on the internet are believed only when they are the sender's own.</param>
-    /// <exception cref="DnsException">The packet is no DNS message.</exception>
+    /// <param name="source">The sender's IP address. A public address in the packet is accepted only if it matches the sender's.</param>
+    /// <exception cref="DnsException">The packet is not a valid DNS message.</exception>
     public IReadOnlyList<FoundPeer> Receive(ReadOnlySpan<byte> packet, IPAddress source)
     {
         var message = DnsReader.Read(packet);
@@ -59,12 +59,12 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
         ];
     }
 
-    /// <summary>When the answer is due that somebody waits for; null when nobody does.</summary>
+    /// <summary>The earliest time to send the pending response, or null if no query is pending.</summary>
     public DateTimeOffset? AnswerDue => _asked ? _mayAnswerAt : null;
 
-    /// <summary>The answer, when it is due.</summary>
-    /// <param name="listening">Where this peer listens.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Creates the response packet, or returns null if no response is due or there is no address to advertise.</summary>
+    /// <param name="listening">This peer's listen addresses.</param>
+    /// <param name="now">The current time.</param>
     public byte[]? Answer(IReadOnlyList<Multiaddr> listening, DateTimeOffset now)
     {
         if (!_asked || now < _mayAnswerAt)

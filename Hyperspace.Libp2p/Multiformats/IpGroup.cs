@@ -3,15 +3,17 @@ using System.Net.Sockets;
 
 namespace Hyperspace.Libp2p.Multiformats;
 
-/// <summary>Whom limits per IP count together: an IPv4 address, or the /64 that one IPv6 host can choose its addresses from.</summary>
+/// <summary>
+/// Groups addresses for per-IP limits. A group is one IPv4 address or one IPv6 /64, because a single IPv6 host can choose any address in its /64.
+/// </summary>
 public static class IpGroup
 {
     private const int HostBytes = 8;
 
-    /// <summary>The group of an address, or null when it says nothing of where the remote is (a name, a relay).</summary>
+    /// <summary>Returns the IP group of a multiaddr, or null for a DNS or relay address, which does not reveal the remote peer's IP address.</summary>
     public static IPAddress? Of(Multiaddr address) => !address.IsRelayed && IpOf(address) is { } ip ? Of(ip) : null;
 
-    /// <summary>The group of an IP address.</summary>
+    /// <summary>Returns the IP group of an IP address.</summary>
     public static IPAddress Of(IPAddress ip)
     {
         ip = ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip;
@@ -25,7 +27,7 @@ public static class IpGroup
         return new IPAddress(bytes);
     }
 
-    /// <summary>The IP address that a multiaddr begins with; of a relayed one, the relay's.</summary>
+    /// <summary>Returns the IP address at the start of a multiaddr, or null if there is none. For a relay address, this is the relay's IP address.</summary>
     public static IPAddress? IpOf(Multiaddr address) =>
         address.Components is [{ Protocol: "ip4" or "ip6", Value: { } text }, ..] && IPAddress.TryParse(text, out var ip)
             ? ip.IsIPv4MappedToIPv6

@@ -7,12 +7,12 @@ using System.Text;
 namespace Hyperspace.Libp2p.Multiformats;
 
 /// <summary>
-/// A multiaddr (multiformats/multiaddr): a path of protocols that says how to reach a peer. Known protocols:
-/// ip4, ip6, dns, dns4, dns6, dnsaddr, tcp, udp, ws, wss, tls, quic-v1, p2p, p2p-circuit. Unknown ones are an error.
+/// A multiaddr (multiformats/multiaddr): a sequence of protocol components that describes how to reach a peer. The supported protocols are ip4, ip6, dns, dns4,
+/// dns6, dnsaddr, tcp, udp, ws, wss, tls, quic-v1, p2p and p2p-circuit. Other protocols are rejected.
 /// </summary>
 public sealed class Multiaddr : IEquatable<Multiaddr>
 {
-    /// <summary>Longest binary form that is accepted, in bytes.</summary>
+    /// <summary>The maximum length of the binary form, in bytes.</summary>
     public const int MaxLength = 1024;
 
     private readonly byte[] _bytes;
@@ -33,22 +33,25 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         Peer,
     }
 
-    /// <summary>One step of the path: the protocol's name and its value as text (null when it has none).</summary>
+    /// <summary>A multiaddr component: a protocol name and its string value, which is null if the protocol takes no value.</summary>
     public readonly record struct Component(string Protocol, string? Value);
 
-    /// <summary>The steps in order.</summary>
+    /// <summary>The components, in order.</summary>
     public IReadOnlyList<Component> Components { get; }
 
     /// <summary>The binary form.</summary>
     public ReadOnlyMemory<byte> Bytes => _bytes;
 
-    /// <summary>Who is at the address: the <c>/p2p/…</c> at its end, if there is one. One in front of <c>/p2p-circuit</c> names the relay.</summary>
+    /// <summary>
+    /// The peer id in the trailing <c>/p2p/…</c> component, or null if there is none. A peer id before <c>/p2p-circuit</c> identifies the relay and is not
+    /// returned.
+    /// </summary>
     public PeerId? PeerId => Components is [.., { Protocol: "p2p", Value: { } id }] ? Libp2p.PeerId.Parse(id) : null;
 
-    /// <summary>True when a relay is on the way there.</summary>
+    /// <summary>Whether the address goes through a relay.</summary>
     public bool IsRelayed => Components.Any(c => c.Protocol == "p2p-circuit");
 
-    /// <summary>The value of the last component of that protocol, if there is one.</summary>
+    /// <summary>Returns the value of the last component with the given protocol, or null if there is none.</summary>
     public string? ValueOf(string protocol)
     {
         for (var i = Components.Count - 1; i >= 0; i--)
@@ -62,13 +65,13 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         return null;
     }
 
-    /// <summary>This address with <c>/p2p/{peer}</c> at its end (unchanged when it is there already).</summary>
+    /// <summary>Returns this address with <c>/p2p/{peer}</c> appended, unless it already ends with that component.</summary>
     public Multiaddr WithPeer(PeerId peer) => PeerId == peer ? this : Parse($"{this}/p2p/{peer}");
 
-    /// <summary>This address without a trailing <c>/p2p/…</c>.</summary>
+    /// <summary>Returns this address without its trailing <c>/p2p/…</c> component.</summary>
     public Multiaddr WithoutPeer() => Components.Count > 1 && Components[^1].Protocol == "p2p" ? FromComponents(Components.Take(Components.Count - 1)) : this;
 
-    /// <summary>The TCP address of an IP endpoint.</summary>
+    /// <summary>Creates the TCP multiaddr of an IP endpoint.</summary>
     public static Multiaddr FromTcp(IPEndPoint endpoint)
     {
         var address = endpoint.Address.IsIPv4MappedToIPv6 ? endpoint.Address.MapToIPv4() : endpoint.Address;
@@ -76,14 +79,14 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         return Parse($"/{family}/{address}/tcp/{endpoint.Port}");
     }
 
-    /// <summary>Reads the text form, <c>/ip4/127.0.0.1/tcp/4001/p2p/12D3KooW…</c>.</summary>
-    /// <exception cref="FormatException">Not a multiaddr, or a protocol that is not known.</exception>
+    /// <summary>Parses a multiaddr string such as <c>/ip4/127.0.0.1/tcp/4001/p2p/12D3KooW…</c>.</summary>
+    /// <exception cref="FormatException">The string is not a valid multiaddr or contains an unsupported protocol.</exception>
     public static Multiaddr Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         if (text.Length < 2 || text[0] != '/' || text.Length > 4 * MaxLength)
         {
-            throw new FormatException($"'{(text.Length > 80 ? text[..80] + "…" : text)}' is not a multiaddr: expected the form /ip4/127.0.0.1/tcp/4001.");
+            throw new FormatException($"Invalid multiaddr '{(text.Length > 80 ? text[..80] + "…" : text)}': expected the form /ip4/127.0.0.1/tcp/4001.");
         }
 
         var parts = text.TrimEnd('/').Split('/');
@@ -101,14 +104,14 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             }
             else
             {
-                throw new FormatException($"The multiaddr '{text}' ends where a value for '{name}' should stand.");
+                throw new FormatException($"Invalid multiaddr '{text}': the value for '{name}' is missing.");
             }
         }
 
         return FromComponents(components);
     }
 
-    /// <summary>As <see cref="Parse"/>, without throwing.</summary>
+    /// <summary>Parses a multiaddr like <see cref="Parse"/>, but returns false instead of throwing.</summary>
     public static bool TryParse(string? text, [NotNullWhen(true)] out Multiaddr? address)
     {
         try
@@ -123,13 +126,13 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         return address is not null;
     }
 
-    /// <summary>Reads the binary form.</summary>
-    /// <exception cref="FormatException">Damaged bytes, over <see cref="MaxLength"/>, or an unknown protocol.</exception>
+    /// <summary>Parses a multiaddr from its binary form.</summary>
+    /// <exception cref="FormatException">The bytes are malformed, exceed <see cref="MaxLength"/>, or contain an unsupported protocol.</exception>
     public static Multiaddr FromBytes(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length is 0 or > MaxLength)
         {
-            throw new FormatException($"A multiaddr has 1 to {MaxLength} bytes, not {bytes.Length}.");
+            throw new FormatException($"Invalid multiaddr length {bytes.Length}: expected 1 to {MaxLength} bytes.");
         }
 
         var components = new List<Component>();
@@ -149,7 +152,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             };
             if (size > rest.Length)
             {
-                throw new FormatException($"The multiaddr is cut off in '{name}'.");
+                throw new FormatException($"Invalid multiaddr: the '{name}' component is truncated.");
             }
 
             components.Add(new Component(name, Decode(shape, rest[..size])));
@@ -173,14 +176,14 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         return hash.ToHashCode();
     }
 
-    /// <summary>The text form.</summary>
+    /// <summary>Returns the string form of the multiaddr.</summary>
     public override string ToString() => string.Concat(Components.Select(c => c.Value is null ? "/" + c.Protocol : $"/{c.Protocol}/{c.Value}"));
 
     private static int ReadSize(ref ReadOnlySpan<byte> rest)
     {
         var size = Varint.Read(rest, out var used);
         rest = rest[used..];
-        return size <= MaxLength ? (int)size : throw new FormatException("A multiaddr component is too long.");
+        return size <= MaxLength ? (int)size : throw new FormatException("Invalid multiaddr: a component is too long.");
     }
 
     private static Multiaddr FromComponents(IEnumerable<Component> components)
@@ -204,7 +207,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
 
         return stream.Length is > 0 and <= MaxLength
             ? new Multiaddr(stream.ToArray(), normalized)
-            : throw new FormatException($"A multiaddr has 1 to {MaxLength} bytes, not {stream.Length}.");
+            : throw new FormatException($"Invalid multiaddr length {stream.Length}: expected 1 to {MaxLength} bytes.");
     }
 
     private static byte[] Encode(string name, Shape shape, string? value)
@@ -226,7 +229,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             case Shape.Peer when value is not null:
                 return Libp2p.PeerId.Parse(value).Bytes.ToArray();
             default:
-                throw new FormatException($"'{value}' is no value for '{name}' in a multiaddr.");
+                throw new FormatException($"Invalid value '{value}' for multiaddr protocol '{name}'.");
         }
     }
 
@@ -245,7 +248,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         var text = Encoding.UTF8.GetString(value);
         return text.Length > 0 && !text.Contains('/', StringComparison.Ordinal) && !text.Contains('\ufffd', StringComparison.Ordinal)
             ? text
-            : throw new FormatException("A name in a multiaddr is empty, has a slash, or is not UTF-8.");
+            : throw new FormatException("Invalid name in multiaddr: expected non-empty UTF-8 without slashes.");
     }
 
     private static (string Name, ulong Code, Shape Shape) ByName(string name) =>
@@ -265,7 +268,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             "quic-v1" => ("quic-v1", 461, Shape.None),
             "ws" => ("ws", 477, Shape.None),
             "wss" => ("wss", 478, Shape.None),
-            _ => throw new FormatException($"'{name}' is not a multiaddr protocol that this peer knows."),
+            _ => throw new FormatException($"Unsupported multiaddr protocol '{name}'."),
         };
 
     private static (string Name, ulong Code, Shape Shape) ByCode(ulong code) =>
@@ -285,6 +288,6 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             461 => ByName("quic-v1"),
             477 => ByName("ws"),
             478 => ByName("wss"),
-            _ => throw new FormatException($"Multiaddr protocol code {code} is not known."),
+            _ => throw new FormatException($"Unsupported multiaddr protocol code {code}."),
         };
 }

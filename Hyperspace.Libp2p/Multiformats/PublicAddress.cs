@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Hyperspace.Libp2p.Multiformats;
 
-/// <summary>Tells addresses of the public internet from others (IANA special-purpose address registries).</summary>
+/// <summary>Distinguishes public internet addresses from special-purpose addresses (IANA special-purpose address registries).</summary>
 internal static class PublicAddress
 {
     private static readonly IPNetwork[] Special =
@@ -23,11 +23,11 @@ internal static class PublicAddress
         IPNetwork.Parse("224.0.0.0/3"),
     ];
 
-    // Everything that is given out so far lies in 2000::/3.
+    // All global IPv6 addresses allocated so far are in 2000::/3.
     private static readonly IPNetwork Global6 = IPNetwork.Parse("2000::/3");
     private static readonly IPNetwork Documentation6 = IPNetwork.Parse("2001:db8::/32");
 
-    /// <summary>True for addresses that are routed on the internet.</summary>
+    /// <summary>Returns whether the address is publicly routable.</summary>
     public static bool Is(IPAddress ip) =>
         ip.AddressFamily == AddressFamily.InterNetworkV6 ? Global6.Contains(ip) && !Documentation6.Contains(ip) : !Array.Exists(Special, n => n.Contains(ip));
 }

@@ -2,13 +2,15 @@ using System.Buffers;
 
 namespace Hyperspace.Libp2p.Multiformats;
 
-/// <summary>Unsigned LEB128 integers as libp2p uses them: at most 9 bytes, minimal encoding (multiformats/unsigned-varint).</summary>
+/// <summary>
+/// Encodes and decodes libp2p's unsigned LEB128 integers, which are minimally encoded and at most 9 bytes long (multiformats/unsigned-varint).
+/// </summary>
 public static class Varint
 {
-    /// <summary>Longest encoding that is accepted, in bytes (63 bits of value).</summary>
+    /// <summary>The maximum encoded length, in bytes (a 63-bit value).</summary>
     public const int MaxLength = 9;
 
-    /// <summary>Number of bytes that <paramref name="value"/> takes.</summary>
+    /// <summary>Returns the encoded length of <paramref name="value"/>, in bytes.</summary>
     public static int SizeOf(ulong value)
     {
         var size = 1;
@@ -43,8 +45,8 @@ public static class Varint
     }
 
     /// <summary>
-    /// Reads a value from the start of <paramref name="source"/>. <see cref="OperationStatus.NeedMoreData"/> when the
-    /// value is cut off; <see cref="OperationStatus.InvalidData"/> when it is longer than 9 bytes or not minimal.
+    /// Reads a value from the start of <paramref name="source"/>. Returns <see cref="OperationStatus.NeedMoreData"/> if the value is incomplete, or
+    /// <see cref="OperationStatus.InvalidData"/> if it is longer than 9 bytes or not minimally encoded.
     /// </summary>
     public static OperationStatus TryRead(ReadOnlySpan<byte> source, out ulong value, out int consumed)
     {
@@ -74,10 +76,10 @@ public static class Varint
         return source.Length >= MaxLength ? OperationStatus.InvalidData : OperationStatus.NeedMoreData;
     }
 
-    /// <summary>Reads a value that must be there whole.</summary>
-    /// <exception cref="FormatException">The bytes hold no minimal varint.</exception>
+    /// <summary>Reads a complete value from the start of the span.</summary>
+    /// <exception cref="FormatException">The bytes do not start with a complete, minimally encoded varint.</exception>
     public static ulong Read(ReadOnlySpan<byte> source, out int consumed) =>
         TryRead(source, out var value, out consumed) == OperationStatus.Done
             ? value
-            : throw new FormatException("The bytes do not start with a minimal varint of at most 9 bytes.");
+            : throw new FormatException("Invalid varint: expected a minimal encoding of at most 9 bytes.");
 }

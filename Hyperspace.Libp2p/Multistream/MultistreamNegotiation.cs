@@ -3,34 +3,34 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Libp2p.Multistream;
 
-/// <summary>What a negotiation wants next: bytes to send, and the protocol once it is agreed on.</summary>
+/// <summary>The output of a negotiation step: the bytes to send, and the protocol once it is selected.</summary>
 internal readonly record struct NegotiationStep(ReadOnlyMemory<byte> Send, string? Selected);
 
-/// <summary>One side of multistream-select 1.0 as a state machine: bytes in, <see cref="NegotiationStep"/> out.</summary>
+/// <summary>One side of multistream-select 1.0, implemented as a state machine that turns received bytes into a <see cref="NegotiationStep"/>.</summary>
 internal abstract class MultistreamNegotiation
 {
     /// <summary>The token that opens a negotiation.</summary>
     public const string Header = "/multistream/1.0.0";
 
-    /// <summary>The token that refuses a proposal.</summary>
+    /// <summary>The token that rejects a proposed protocol.</summary>
     protected const string NotAvailable = "na";
 
     private readonly MultistreamToken _token = new();
 
-    /// <summary>How many bytes to push next, at most.</summary>
+    /// <summary>The maximum number of bytes to pass to the next receive call.</summary>
     public int Wanted => _token.Wanted;
 
-    /// <summary>What to send before anything was received.</summary>
+    /// <summary>Returns the bytes to send before anything is received.</summary>
     public abstract ReadOnlyMemory<byte> Start();
 
-    /// <summary>Takes up to <see cref="Wanted"/> bytes from the remote.</summary>
-    /// <exception cref="MultistreamException">The remote broke the rules or refused every proposal.</exception>
+    /// <summary>Processes up to <see cref="Wanted"/> bytes from the remote peer.</summary>
+    /// <exception cref="MultistreamException">The remote peer violated the protocol or rejected every proposal.</exception>
     public NegotiationStep Receive(ReadOnlySpan<byte> bytes) => _token.Push(bytes) is { } token ? Receive(token) : default;
 
-    /// <summary>Takes one token from the remote.</summary>
+    /// <summary>Processes one token from the remote peer.</summary>
     protected abstract NegotiationStep Receive(string token);
 
-    /// <summary>The bytes of tokens, one after the other.</summary>
+    /// <summary>Encodes a sequence of tokens.</summary>
     protected static ReadOnlyMemory<byte> Encode(params ReadOnlySpan<string> tokens)
     {
         var writer = new ArrayBufferWriter<byte>(64);
@@ -43,7 +43,7 @@ internal abstract class MultistreamNegotiation
     }
 }
 
-/// <summary>The side that proposes protocols, in order of preference.</summary>
+/// <summary>The dialer side of multistream-select, which proposes protocols in order of preference.</summary>
 internal sealed class MultistreamDialer(IReadOnlyList<string> protocols) : MultistreamNegotiation
 {
     private bool _headerSeen;
@@ -56,7 +56,7 @@ internal sealed class MultistreamDialer(IReadOnlyList<string> protocols) : Multi
         if (!_headerSeen)
         {
             _headerSeen = token == Header;
-            return _headerSeen ? default : throw new MultistreamException("The remote did not answer with multistream-select 1.0.");
+            return _headerSeen ? default : throw new MultistreamException("The remote peer did not respond with the multistream-select 1.0 header.");
         }
 
         if (token == protocols[_proposed])
@@ -66,16 +66,16 @@ internal sealed class MultistreamDialer(IReadOnlyList<string> protocols) : Multi
 
         if (token != NotAvailable)
         {
-            throw new MultistreamException("The remote answered a multistream-select proposal with neither the protocol nor 'na'.");
+            throw new MultistreamException("Invalid multistream-select response: expected the proposed protocol or 'na'.");
         }
 
         return ++_proposed < protocols.Count
             ? new NegotiationStep(Encode(protocols[_proposed]), null)
-            : throw new MultistreamException($"The remote speaks none of: {string.Join(", ", protocols)}.");
+            : throw new MultistreamException($"The remote peer supports none of these protocols: {string.Join(", ", protocols)}.");
     }
 }
 
-/// <summary>The side that picks among proposals.</summary>
+/// <summary>The listener side of multistream-select, which accepts or rejects proposed protocols.</summary>
 internal sealed class MultistreamListener(Func<string, bool> supports) : MultistreamNegotiation
 {
     private bool _headerSeen;
@@ -90,7 +90,7 @@ internal sealed class MultistreamListener(Func<string, bool> supports) : Multist
             _headerSeen = token == Header;
             return _headerSeen
                 ? new NegotiationStep(Encode(Header), null)
-                : throw new MultistreamException("The remote did not open with multistream-select 1.0.");
+                : throw new MultistreamException("The remote peer did not start with the multistream-select 1.0 header.");
         }
 
         if (supports(token))
@@ -98,24 +98,24 @@ internal sealed class MultistreamListener(Func<string, bool> supports) : Multist
             return new NegotiationStep(Encode(token), token);
         }
 
-        // `ls` is answered with `na` too: who may know what this peer speaks is told by Identify.
+        // `ls` also receives `na`. Peers learn the supported protocols through Identify.
         return ++_proposals < SwitchLimits.MultistreamProposals
             ? new NegotiationStep(Encode(NotAvailable), null)
-            : throw new MultistreamException($"The remote proposed more than {SwitchLimits.MultistreamProposals} protocols.");
+            : throw new MultistreamException($"The remote peer proposed more than {SwitchLimits.MultistreamProposals} protocols.");
     }
 }
 
-/// <summary>Runs a negotiation over a channel.</summary>
+/// <summary>Runs a multistream-select negotiation over a byte channel.</summary>
 internal static class MultistreamExchange
 {
-    /// <summary>Runs to the end and returns the protocol; nothing behind the last token is read.</summary>
-    /// <param name="channel">Where the remote is.</param>
-    /// <param name="negotiation">This side. One that was cut off by its caller can go on.</param>
-    /// <param name="timeout">How long it may take.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="cancellationToken">Cuts it off.</param>
-    /// <param name="isStarted">What this side says first was sent already.</param>
-    /// <exception cref="IOException">The remote broke the rules, refused every proposal, went away or was too slow.</exception>
+    /// <summary>Runs the negotiation to completion and returns the selected protocol. Does not read past the last token.</summary>
+    /// <param name="channel">The channel to the remote peer.</param>
+    /// <param name="negotiation">The local side of the negotiation. A negotiation that the caller canceled can be resumed.</param>
+    /// <param name="timeout">The timeout for the negotiation.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="cancellationToken">Cancels the negotiation.</param>
+    /// <param name="isStarted">Whether the local side's initial bytes have already been sent.</param>
+    /// <exception cref="IOException">The remote peer violated the protocol, rejected every proposal, disconnected or timed out.</exception>
     public static async Task<string> NegotiateAsync(
         this IByteChannel channel,
         MultistreamNegotiation negotiation,
@@ -128,7 +128,7 @@ internal static class MultistreamExchange
         using var late = new CancellationTokenSource(timeout, time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
 
-        // Not from a pool: a read may go on when a write has failed.
+        // The buffer is not pooled, because a read may still be pending after a write fails.
         var buffer = new byte[SwitchLimits.MultistreamBytes];
         try
         {
@@ -138,7 +138,7 @@ internal static class MultistreamExchange
                 await channel.WriteAsync(start, both.Token).ConfigureAwait(false);
             }
 
-            // What there is to say waits until the remote has nothing more to say either: mostly all of it goes together.
+            // Buffer output until no more input is immediately available, so that it is usually sent in one write.
             var toSend = new ArrayBufferWriter<byte>();
             while (true)
             {
@@ -152,7 +152,7 @@ internal static class MultistreamExchange
                 var read = await reading.ConfigureAwait(false);
                 if (read == 0)
                 {
-                    throw new MultistreamException("The remote went away in the middle of multistream-select.");
+                    throw new MultistreamException("The remote peer closed the connection or stream during multistream-select.");
                 }
 
                 var step = negotiation.Receive(buffer.AsSpan(0, read));
@@ -170,7 +170,7 @@ internal static class MultistreamExchange
         }
         catch (OperationCanceledException) when (late.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new MultistreamException($"The remote did not agree on a protocol within {timeout.TotalSeconds} s.");
+            throw new MultistreamException($"Protocol negotiation timed out after {timeout.TotalSeconds} s.");
         }
     }
 }

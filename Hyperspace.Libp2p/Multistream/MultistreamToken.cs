@@ -5,12 +5,12 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Libp2p.Multistream;
 
-/// <summary>The remote broke multistream-select's rules, or speaks none of the protocols that were proposed.</summary>
+/// <summary>Thrown when the remote peer violates multistream-select or supports none of the proposed protocols.</summary>
 public sealed class MultistreamException(string message, Exception? inner = null) : ProtocolViolationException(message, inner);
 
 /// <summary>
-/// Reads multistream-select tokens, <c>uvarint(length incl. \n) + text + \n</c>, never asking for more than the
-/// token needs, so that bytes behind a negotiation stay in the channel.
+/// Reads multistream-select tokens, <c>uvarint(length incl. \n) + text + \n</c>. Never requests more bytes than the current token needs, so data that follows
+/// the negotiation stays in the channel.
 /// </summary>
 internal sealed class MultistreamToken
 {
@@ -20,16 +20,16 @@ internal sealed class MultistreamToken
     private byte[]? _body;
     private int _bodyLength;
 
-    /// <summary>How many bytes to push next, at most.</summary>
+    /// <summary>The maximum number of bytes to pass to the next <see cref="Push"/> call.</summary>
     public int Wanted => _body is null ? 1 : _body.Length - _bodyLength;
 
-    /// <summary>The encoding of a token.</summary>
+    /// <summary>Writes an encoded token.</summary>
     public static void Write(IBufferWriter<byte> writer, string text)
     {
         var length = Utf8.GetByteCount(text) + 1;
         if (length > SwitchLimits.MultistreamBytes)
         {
-            throw new ArgumentException($"A protocol name has at most {SwitchLimits.MultistreamBytes - 1} bytes.", nameof(text));
+            throw new ArgumentException($"The protocol id exceeds the maximum of {SwitchLimits.MultistreamBytes - 1} bytes.", nameof(text));
         }
 
         Varint.Write(writer, (ulong)length);
@@ -39,8 +39,8 @@ internal sealed class MultistreamToken
         writer.Advance(length);
     }
 
-    /// <summary>Takes up to <see cref="Wanted"/> bytes; returns the token when it is complete.</summary>
-    /// <exception cref="MultistreamException">Too long, not ending in a newline, or not UTF-8.</exception>
+    /// <summary>Consumes up to <see cref="Wanted"/> bytes. Returns the token, or null if it is incomplete.</summary>
+    /// <exception cref="MultistreamException">The token is too long, does not end in a newline, or is not valid UTF-8.</exception>
     public string? Push(ReadOnlySpan<byte> bytes)
     {
         if (_body is null)
@@ -55,7 +55,7 @@ internal sealed class MultistreamToken
                     return null;
                 default:
                     throw new MultistreamException(
-                        $"A multistream-select token has 1 to {SwitchLimits.MultistreamBytes} bytes; the remote announced another length."
+                        $"Invalid multistream-select token length: expected 1 to {SwitchLimits.MultistreamBytes} bytes."
                     );
             }
         }
@@ -72,7 +72,7 @@ internal sealed class MultistreamToken
         _bodyLength = _prefixLength = 0;
         if (body[^1] != '\n')
         {
-            throw new MultistreamException("A multistream-select token ends in a newline; the remote's does not.");
+            throw new MultistreamException("Invalid multistream-select token: expected a trailing newline.");
         }
 
         try
@@ -81,7 +81,7 @@ internal sealed class MultistreamToken
         }
         catch (ArgumentException e)
         {
-            throw new MultistreamException("A multistream-select token is UTF-8; the remote's is not.", e);
+            throw new MultistreamException("Invalid multistream-select token: expected UTF-8.", e);
         }
     }
 }

@@ -4,23 +4,25 @@ using OpenSslChaCha = System.Security.Cryptography.ChaCha20Poly1305;
 
 namespace Hyperspace.Libp2p.Noise;
 
-/// <summary>The handshake failed, or a frame did not authenticate.</summary>
+/// <summary>Thrown when the Noise handshake fails or a frame fails authentication.</summary>
 public sealed class NoiseException(string message, Exception? inner = null) : ProtocolViolationException(message, inner)
 {
-    /// <summary>Who answered, when it was another peer than expected.</summary>
+    /// <summary>The remote peer's id if it did not match the expected id, otherwise null.</summary>
     public PeerId? Answered { get; init; }
 }
 
 /// <summary>
-/// A Noise CipherState (Noise spec 5.1): ChaCha20-Poly1305 under one key with a counting nonce, 4 zero bytes and a u64
-/// little-endian. Works in place. Not thread-safe: the nonce orders the calls.
+/// A Noise CipherState (Noise spec 5.1): ChaCha20-Poly1305 with one key and a counter nonce (4 zero bytes followed by a little-endian u64). Supports in-place
+/// operation. This type is not thread-safe, because the nonce depends on the call order.
 /// </summary>
 internal sealed class CipherState : IDisposable
 {
-    /// <summary>Bytes that encryption adds.</summary>
+    /// <summary>The length of the authentication tag that encryption adds, in bytes.</summary>
     public const int TagLength = 16;
 
-    /// <summary>From this length on the platform's implementation, where there is one, outruns NSec's (measured: 0.5× at 32 B, 2× at 16 KiB).</summary>
+    /// <summary>
+    /// The frame length from which the platform's implementation, if available, is faster than NSec's (measured relative speed: 0.5× at 32 B, 2× at 16 KiB).
+    /// </summary>
     private const int LongFrame = 2048;
 
     private static readonly AeadAlgorithm Algorithm = AeadAlgorithm.ChaCha20Poly1305;
@@ -34,7 +36,10 @@ internal sealed class CipherState : IDisposable
         _long = OpenSslChaCha.IsSupported ? new OpenSslChaCha(key) : null;
     }
 
-    /// <summary>Encrypts; <paramref name="ciphertext"/> is <see cref="TagLength"/> longer and may start where <paramref name="plaintext"/> does.</summary>
+    /// <summary>
+    /// Encrypts a message. <paramref name="ciphertext"/> must be <see cref="TagLength"/> bytes longer than <paramref name="plaintext"/> and may start at the
+    /// same address.
+    /// </summary>
     public void Encrypt(ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> ciphertext)
     {
         Span<byte> nonce = stackalloc byte[12];
@@ -49,20 +54,23 @@ internal sealed class CipherState : IDisposable
         }
     }
 
-    /// <summary>Decrypts; <paramref name="plaintext"/> is <see cref="TagLength"/> shorter and may start where <paramref name="ciphertext"/> does.</summary>
-    /// <exception cref="NoiseException">The bytes were not encrypted by the remote under this nonce.</exception>
+    /// <summary>
+    /// Decrypts a message. <paramref name="plaintext"/> must be <see cref="TagLength"/> bytes shorter than <paramref name="ciphertext"/> and may start at the
+    /// same address.
+    /// </summary>
+    /// <exception cref="NoiseException">The ciphertext failed authentication with the current nonce.</exception>
     public void Decrypt(ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> ciphertext, Span<byte> plaintext)
     {
         if (ciphertext.Length < TagLength)
         {
-            throw new NoiseException("A Noise ciphertext is at least 16 bytes long.");
+            throw new NoiseException("Invalid Noise ciphertext: expected at least 16 bytes.");
         }
 
         Span<byte> nonce = stackalloc byte[12];
         NextNonce(nonce);
         if (!TryDecrypt(nonce, associatedData, ciphertext, plaintext))
         {
-            throw new NoiseException("A Noise message did not authenticate: it was damaged or forged.");
+            throw new NoiseException("Noise message authentication failed: the message is corrupt or forged.");
         }
     }
 
@@ -94,7 +102,7 @@ internal sealed class CipherState : IDisposable
     {
         if (_nonce == ulong.MaxValue)
         {
-            throw new NoiseException("The connection has used up its nonces; dial again.");
+            throw new NoiseException("The connection has exhausted its Noise nonces. Dial the peer again.");
         }
 
         BinaryPrimitives.WriteUInt64LittleEndian(nonce[4..], _nonce++);

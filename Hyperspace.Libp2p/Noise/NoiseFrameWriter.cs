@@ -4,12 +4,12 @@ using System.Buffers.Binary;
 namespace Hyperspace.Libp2p.Noise;
 
 /// <summary>
-/// Collects plaintext already laid out as Noise frames (u16 big-endian length, up to 65519 bytes, room for the tag), so
-/// that <see cref="Seal"/> encrypts everything in place and one socket write sends it.
+/// Buffers plaintext in Noise frame layout: a big-endian u16 length, up to 65519 bytes of data, and space for the tag. <see cref="Seal"/> can then encrypt in
+/// place, and one socket write sends all frames.
 /// </summary>
 internal sealed class NoiseFrameWriter : IDisposable
 {
-    /// <summary>Most plaintext that one frame holds, in bytes.</summary>
+    /// <summary>The maximum plaintext size of one frame, in bytes.</summary>
     public const int MaxPlaintext = 65535 - CipherState.TagLength;
 
     private const int PrefixLength = 2;
@@ -18,7 +18,7 @@ internal sealed class NoiseFrameWriter : IDisposable
     private int _frameStart = -1;
     private int _end;
 
-    /// <summary>Bytes collected, framing included.</summary>
+    /// <summary>The number of buffered bytes, including framing.</summary>
     public int Length => _end;
 
     /// <summary>Appends plaintext.</summary>
@@ -44,7 +44,7 @@ internal sealed class NoiseFrameWriter : IDisposable
         }
     }
 
-    /// <summary>Encrypts everything in place and returns it; valid until <see cref="Clear"/>.</summary>
+    /// <summary>Encrypts all frames in place and returns them. The result is valid until <see cref="Clear"/> is called.</summary>
     public ReadOnlyMemory<byte> Seal(CipherState cipher)
     {
         CloseFrame();
@@ -59,7 +59,7 @@ internal sealed class NoiseFrameWriter : IDisposable
         return _buffer.AsMemory(0, _end);
     }
 
-    /// <summary>Forgets what was collected and gives the buffer back.</summary>
+    /// <summary>Discards the buffered data and returns the buffer to the pool.</summary>
     public void Clear()
     {
         if (_buffer.Length > 0)

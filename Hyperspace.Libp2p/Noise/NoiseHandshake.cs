@@ -7,20 +7,20 @@ using PublicKey = Hyperspace.Libp2p.Keys.PublicKey;
 
 namespace Hyperspace.Libp2p.Noise;
 
-/// <summary>What a finished handshake leaves.</summary>
-/// <param name="RemotePeer">Who is at the other end, proven.</param>
-/// <param name="Send">The cipher for frames that this side sends.</param>
-/// <param name="Receive">The cipher for frames that it receives.</param>
-/// <param name="Muxer">The stream muxer that both offered early, or null: negotiate it.</param>
+/// <summary>The result of a completed Noise handshake.</summary>
+/// <param name="RemotePeer">The authenticated id of the remote peer.</param>
+/// <param name="Send">The cipher for outbound frames.</param>
+/// <param name="Receive">The cipher for inbound frames.</param>
+/// <param name="Muxer">The stream muxer selected by early negotiation, or null if it must be negotiated separately.</param>
 internal sealed record NoiseSession(PeerId RemotePeer, CipherState Send, CipherState Receive, string? Muxer);
 
 /// <summary>
-/// libp2p's Noise handshake (libp2p/specs noise) as a state machine over whole messages: Noise XX whose payloads carry
-/// the identity key, its signature over the static key, and the muxers that are offered early.
+/// The libp2p Noise handshake (libp2p/specs noise), implemented as a state machine over complete messages. Runs Noise XX with payloads that carry the identity
+/// key, its signature of the static key, and the muxers for early negotiation.
 /// </summary>
 internal sealed class NoiseHandshake : IDisposable
 {
-    /// <summary>The protocol's name in multistream-select.</summary>
+    /// <summary>The protocol id used in multistream-select.</summary>
     public const string Protocol = "/noise";
 
     private static readonly byte[] SignatureDomain = Encoding.ASCII.GetBytes("noise-libp2p-static-key:");
@@ -33,9 +33,9 @@ internal sealed class NoiseHandshake : IDisposable
     private string? _muxer;
 
     /// <param name="initiator">True on the dialing side.</param>
-    /// <param name="identity">This peer's key.</param>
-    /// <param name="muxers">Muxers to offer early, in order of preference; empty offers none.</param>
-    /// <param name="expected">Who should answer, if known.</param>
+    /// <param name="identity">This peer's identity key pair.</param>
+    /// <param name="muxers">The muxers to offer for early negotiation, in order of preference. May be empty.</param>
+    /// <param name="expected">The expected id of the remote peer, or null if unknown.</param>
     public NoiseHandshake(bool initiator, KeyPair identity, IReadOnlyList<string> muxers, PeerId? expected)
     {
         _initiator = initiator;
@@ -56,10 +56,10 @@ internal sealed class NoiseHandshake : IDisposable
         _noise = new NoiseXx(initiator, staticKey, NoiseXx.NewKey(), []);
     }
 
-    /// <summary>True after the third message.</summary>
+    /// <summary>Whether all three handshake messages have been processed.</summary>
     public bool IsComplete => _noise.IsComplete;
 
-    /// <summary>The next message of this side, without its length prefix; null when it is the remote's turn.</summary>
+    /// <summary>Returns the next message to send, without its length prefix, or null if it is the remote peer's turn.</summary>
     public byte[]? NextMessage()
     {
         if (!_noise.IsOurTurn)
@@ -67,12 +67,12 @@ internal sealed class NoiseHandshake : IDisposable
             return null;
         }
 
-        // The first message is in the clear, so it carries nothing.
+        // The first message is not encrypted, so it has no payload.
         return _initiator && _remote is null ? _noise.Write([]) : _noise.Write(_payload);
     }
 
-    /// <summary>Takes the remote's next message.</summary>
-    /// <exception cref="NoiseException">Damaged, forged, or from another peer than expected.</exception>
+    /// <summary>Processes the remote peer's next message.</summary>
+    /// <exception cref="NoiseException">The message is corrupt or forged, or the remote peer's id does not match the expected id.</exception>
     public void Receive(ReadOnlySpan<byte> message)
     {
         var payload = _noise.Read(message);
@@ -82,7 +82,7 @@ internal sealed class NoiseHandshake : IDisposable
         }
     }
 
-    /// <summary>The result, once complete.</summary>
+    /// <summary>Returns the session. Call this after the handshake is complete.</summary>
     public NoiseSession Finish()
     {
         var (send, receive) = _noise.Split();
@@ -102,18 +102,18 @@ internal sealed class NoiseHandshake : IDisposable
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException)
         {
-            throw new NoiseException($"The remote's handshake payload cannot be read: {e.Message}", e);
+            throw new NoiseException($"Invalid Noise handshake payload: {e.Message}", e);
         }
 
         if (!key.Verify([.. SignatureDomain, .. remoteStatic], payload.IdentitySig.Span))
         {
-            throw new NoiseException("The remote's identity key did not sign its handshake key.");
+            throw new NoiseException("Noise handshake failed: the remote peer's signature of its static key is invalid.");
         }
 
         _remote = key.PeerId;
         if (_expected is not null && _expected != _remote)
         {
-            throw new NoiseException($"Expected peer {_expected}, but {_remote} answered.") { Answered = _remote };
+            throw new NoiseException($"Peer id mismatch: expected {_expected}, but the remote peer is {_remote}.") { Answered = _remote };
         }
 
         var theirs = payload.Extensions?.StreamMuxers ?? [];

@@ -4,8 +4,8 @@ using NSec.Cryptography;
 namespace Hyperspace.Libp2p.Noise;
 
 /// <summary>
-/// <c>Noise_XX_25519_ChaChaPoly_SHA256</c> (Noise spec rev. 34): <c>→ e</c>; <c>← e, ee, s, es</c>; <c>→ s, se</c>.
-/// Knows nothing of libp2p or of sockets; messages go in and out whole.
+/// Implements <c>Noise_XX_25519_ChaChaPoly_SHA256</c> (Noise spec rev. 34): <c>→ e</c>; <c>← e, ee, s, es</c>; <c>→ s, se</c>. Operates on complete messages
+/// and does not depend on libp2p or sockets.
 /// </summary>
 internal sealed class NoiseXx : IDisposable
 {
@@ -19,41 +19,41 @@ internal sealed class NoiseXx : IDisposable
     private PublicKey? _remoteStatic;
     private int _message;
 
-    /// <summary>Takes ownership of both keys.</summary>
+    /// <summary>Creates the handshake state and takes ownership of both keys.</summary>
     public NoiseXx(bool initiator, Key staticKey, Key ephemeralKey, ReadOnlySpan<byte> prologue)
     {
         _initiator = initiator;
         _static = staticKey;
         _ephemeral = ephemeralKey;
 
-        // The protocol's name is exactly as long as a hash, so it stands for itself.
+        // The protocol name is exactly as long as a hash, so it is used without hashing or padding.
         HandshakeHash = ProtocolName.ToArray();
         MixHash(prologue);
     }
 
     private static ReadOnlySpan<byte> ProtocolName => "Noise_XX_25519_ChaChaPoly_SHA256"u8;
 
-    /// <summary>True after the third message.</summary>
+    /// <summary>Whether all three handshake messages have been processed.</summary>
     public bool IsComplete => _message == 3;
 
-    /// <summary>True when this side writes the next message.</summary>
+    /// <summary>Whether the local side writes the next message.</summary>
     public bool IsOurTurn => !IsComplete && _initiator == (_message != 1);
 
     /// <summary>The hash of the transcript so far.</summary>
     public byte[] HandshakeHash { get; private set; }
 
-    /// <summary>The remote's static X25519 key, once it was sent.</summary>
+    /// <summary>The remote peer's static X25519 key, or null until it is received.</summary>
     public byte[]? RemoteStatic => _remoteStatic?.Export(KeyBlobFormat.RawPublicKey);
 
-    /// <summary>A new X25519 key.</summary>
+    /// <summary>Generates an X25519 key.</summary>
     public static Key NewKey() => Key.Create(KeyAgreementAlgorithm.X25519, new KeyCreationParameters { ExportPolicy = KeyExportPolicies.None });
 
-    /// <summary>Writes the next message around <paramref name="payload"/>.</summary>
+    /// <summary>Writes the next handshake message, which carries <paramref name="payload"/>.</summary>
     public byte[] Write(ReadOnlySpan<byte> payload)
     {
         if (!IsOurTurn)
         {
-            throw new InvalidOperationException("It is the remote's turn in the handshake.");
+            throw new InvalidOperationException("Cannot write a Noise handshake message: it is the remote peer's turn.");
         }
 
         using var message = new MemoryStream();
@@ -79,13 +79,13 @@ internal sealed class NoiseXx : IDisposable
         return message.ToArray();
     }
 
-    /// <summary>Reads the remote's next message and returns its payload.</summary>
-    /// <exception cref="NoiseException">Too short, not authentic, or a weak key.</exception>
+    /// <summary>Reads the remote peer's next message and returns its payload.</summary>
+    /// <exception cref="NoiseException">The message is truncated, fails authentication, or contains a weak key.</exception>
     public byte[] Read(ReadOnlySpan<byte> message)
     {
         if (IsComplete || IsOurTurn)
         {
-            throw new NoiseException("The remote sent a handshake message out of turn.");
+            throw new NoiseException("The remote peer sent a Noise handshake message out of turn.");
         }
 
         switch (_message)
@@ -110,7 +110,7 @@ internal sealed class NoiseXx : IDisposable
         return payload;
     }
 
-    /// <summary>The transport ciphers, for what this side sends and receives.</summary>
+    /// <summary>Derives the transport ciphers for sending and receiving.</summary>
     public (CipherState Send, CipherState Receive) Split()
     {
         var keys = HKDF.DeriveKey(HashAlgorithmName.SHA256, [], 2 * KeyLength, _chainingKey, []);
@@ -131,13 +131,13 @@ internal sealed class NoiseXx : IDisposable
     private static PublicKey ImportKey(ReadOnlySpan<byte> raw) =>
         PublicKey.TryImport(KeyAgreementAlgorithm.X25519, raw, KeyBlobFormat.RawPublicKey, out var key)
             ? key!
-            : throw new NoiseException("The remote's X25519 key is not valid.");
+            : throw new NoiseException("The remote peer's X25519 key is invalid.");
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> message, int length)
     {
         if (message.Length < length)
         {
-            throw new NoiseException("A Noise handshake message is cut off.");
+            throw new NoiseException("The Noise handshake message is truncated.");
         }
 
         var taken = message[..length];
@@ -175,7 +175,7 @@ internal sealed class NoiseXx : IDisposable
             ours,
             theirs,
             new SharedSecretCreationParameters { ExportPolicy = KeyExportPolicies.AllowPlaintextExport }
-        ) ?? throw new NoiseException("The remote's X25519 key is of low order.");
+        ) ?? throw new NoiseException("The remote peer's X25519 key is a low-order point.");
         var raw = secret.Export(SharedSecretBlobFormat.RawSharedSecret);
         var keys = HKDF.DeriveKey(HashAlgorithmName.SHA256, raw, 2 * KeyLength, _chainingKey, []);
         _chainingKey = keys[..KeyLength];

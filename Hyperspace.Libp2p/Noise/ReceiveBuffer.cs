@@ -3,8 +3,7 @@ using System.Buffers;
 namespace Hyperspace.Libp2p.Noise;
 
 /// <summary>
-/// The bytes a socket brought that nobody took yet. Small while the connection idles, larger (to 256 KiB) while reads
-/// fill it, small again afterwards.
+/// Buffers the unconsumed bytes received from a socket. The buffer grows (up to 256 KiB) while reads fill it, and shrinks when traffic drops.
 /// </summary>
 internal sealed class ReceiveBuffer : IDisposable
 {
@@ -17,10 +16,10 @@ internal sealed class ReceiveBuffer : IDisposable
     private int _quiet;
     private bool _filled;
 
-    /// <summary>The bytes to be taken.</summary>
+    /// <summary>The received bytes that have not been consumed.</summary>
     public Span<byte> Readable => _buffer.AsSpan(_start, _end - _start);
 
-    /// <summary>Room for the next read; never empty.</summary>
+    /// <summary>Returns free space for the next read. The result is never empty.</summary>
     public Memory<byte> Writable()
     {
         var unread = _end - _start;
@@ -43,7 +42,7 @@ internal sealed class ReceiveBuffer : IDisposable
         return _buffer.AsMemory(_end);
     }
 
-    /// <summary>Notes that <paramref name="count"/> bytes were written into <see cref="Writable"/>.</summary>
+    /// <summary>Records that <paramref name="count"/> bytes were written to the memory returned by <see cref="Writable"/>.</summary>
     public void Advance(int count)
     {
         _end += count;
@@ -51,7 +50,7 @@ internal sealed class ReceiveBuffer : IDisposable
         _quiet = count < _buffer.Length / 16 ? _quiet + 1 : 0;
     }
 
-    /// <summary>Takes <paramref name="count"/> bytes from the front.</summary>
+    /// <summary>Consumes <paramref name="count"/> bytes from the start of the buffer.</summary>
     public void Consume(int count) => _start += count;
 
     public void Dispose()

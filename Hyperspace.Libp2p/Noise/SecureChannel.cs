@@ -2,12 +2,12 @@ using System.Buffers.Binary;
 
 namespace Hyperspace.Libp2p.Noise;
 
-/// <summary>The clear bytes of a transport, buffered: what multistream-select and the handshake run over.</summary>
+/// <summary>A buffered, unencrypted channel over a transport, used for multistream-select and the Noise handshake.</summary>
 internal sealed class ClearChannel(Stream transport) : IByteChannel
 {
     public Stream Transport { get; } = transport;
 
-    /// <summary>What was read but not taken; the secured channel takes it over.</summary>
+    /// <summary>The received bytes that have not been consumed. The secure channel takes ownership of this buffer.</summary>
     public ReceiveBuffer Received { get; } = new();
 
     public async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
@@ -25,8 +25,8 @@ internal sealed class ClearChannel(Stream transport) : IByteChannel
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken) => Transport.WriteAsync(data, cancellationToken);
 
-    /// <summary>Runs a handshake over length-prefixed messages.</summary>
-    /// <exception cref="IOException">The handshake failed or the remote went away.</exception>
+    /// <summary>Runs a Noise handshake using length-prefixed messages.</summary>
+    /// <exception cref="IOException">The handshake failed, or the remote peer closed the connection.</exception>
     public async Task<NoiseSession> HandshakeAsync(NoiseHandshake handshake, CancellationToken cancellationToken)
     {
         while (!handshake.IsComplete)
@@ -45,7 +45,7 @@ internal sealed class ClearChannel(Stream transport) : IByteChannel
             {
                 if (!await FillAsync(cancellationToken).ConfigureAwait(false))
                 {
-                    throw new NoiseException("The remote went away in the middle of the Noise handshake.");
+                    throw new NoiseException("The remote peer closed the connection during the Noise handshake.");
                 }
             }
 
@@ -72,8 +72,8 @@ internal sealed class ClearChannel(Stream transport) : IByteChannel
 }
 
 /// <summary>
-/// Noise transport frames over a stream. One reader; appending and flushing are ordered by the caller. As an
-/// <see cref="IByteChannel"/> it serves the muxer's negotiation before the muxer takes over.
+/// Sends and receives Noise transport frames over a stream. Supports one reader, and the caller must serialize writes. The <see cref="IByteChannel"/>
+/// implementation is used to negotiate the muxer.
 /// </summary>
 internal sealed class SecureChannel(ClearChannel clear, NoiseSession session) : IByteChannel, IDisposable
 {
@@ -81,14 +81,14 @@ internal sealed class SecureChannel(ClearChannel clear, NoiseSession session) : 
     private readonly Stream _transport = clear.Transport;
     private int _leftover;
 
-    /// <summary>Takes the next whole frame, decrypted in place; false when more bytes must be read. Valid until the next call.</summary>
-    /// <exception cref="NoiseException">A frame did not authenticate.</exception>
+    /// <summary>Decrypts the next complete frame in place. Returns false if more bytes are needed. The plaintext is valid until the next call.</summary>
+    /// <exception cref="NoiseException">The frame failed authentication.</exception>
     public bool TryReadFrame(out ReadOnlySpan<byte> plaintext)
     {
         var readable = _received.Readable;
         if (_leftover > 0)
         {
-            // Already decrypted, and partly taken by the negotiation.
+            // The negotiation already decrypted this frame and consumed part of it.
             plaintext = readable[.._leftover];
             _received.Consume(_leftover + CipherState.TagLength);
             _leftover = 0;
@@ -115,7 +115,7 @@ internal sealed class SecureChannel(ClearChannel clear, NoiseSession session) : 
         return true;
     }
 
-    /// <summary>Reads from the transport; false at its end.</summary>
+    /// <summary>Reads more bytes from the transport. Returns false at the end of the stream.</summary>
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken)
     {
         var read = await _transport.ReadAsync(_received.Writable(), cancellationToken).ConfigureAwait(false);
@@ -123,7 +123,7 @@ internal sealed class SecureChannel(ClearChannel clear, NoiseSession session) : 
         return read > 0;
     }
 
-    /// <summary>Encrypts and sends what <paramref name="frames"/> collected.</summary>
+    /// <summary>Encrypts and sends the data buffered in <paramref name="frames"/>.</summary>
     public ValueTask SendAsync(NoiseFrameWriter frames, CancellationToken cancellationToken) =>
         _transport.WriteAsync(frames.Seal(session.Send), cancellationToken);
 

@@ -4,24 +4,24 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Libp2p.Perf;
 
-/// <summary>What a <see cref="PerfService"/> run took.</summary>
-/// <param name="Upload">From the request to the first word of the remote, which it says when it has read everything.</param>
-/// <param name="Download">From then to the last byte.</param>
+/// <summary>The timings of a <see cref="PerfService"/> run.</summary>
+/// <param name="Upload">The time from the request to the server's first response, which is sent after it has read the whole upload.</param>
+/// <param name="Download">The time from the server's first response to its last byte.</param>
 public sealed record PerfResult(TimeSpan Upload, TimeSpan Download);
 
-/// <summary>The remote's perf request makes no sense.</summary>
+/// <summary>Thrown when the remote peer's perf request is invalid.</summary>
 public sealed class PerfException(string message) : ProtocolViolationException(message);
 
 /// <summary>
-/// Perf (libp2p/specs perf): the client sends how many bytes it wants (u64, big-endian), uploads as many as it likes and
-/// closes its writing side; the server reads them all, sends what was asked for, and closes.
+/// The perf protocol (libp2p/specs perf). The client sends the download size (big-endian u64), uploads any number of bytes and closes its write side. The
+/// server reads the upload, sends the requested number of bytes and closes the stream.
 /// </summary>
 public sealed class PerfService
 {
-    /// <summary>The protocol's name.</summary>
+    /// <summary>The protocol id.</summary>
     public const string Protocol = "/perf/1.0.0";
 
-    /// <summary>Most bytes that a server sends on one stream: 1 TiB.</summary>
+    /// <summary>The maximum number of bytes that the server sends on one stream (1 TiB).</summary>
     public const ulong MaxDownload = 1UL << 40;
 
     private const int Chunk = 64 * 1024;
@@ -30,7 +30,10 @@ public sealed class PerfService
     private readonly ISwitch _switch;
     private readonly TimeProvider _time;
 
-    /// <summary>Serves perf on <paramref name="peers"/>: whoever connects may fill the line, so for diagnosis only.</summary>
+    /// <summary>
+    /// Creates the service and registers its protocol handler on <paramref name="peers"/>. Use it only for diagnostics, because any connected peer can saturate
+    /// the link.
+    /// </summary>
     public PerfService(ISwitch peers, TimeProvider? time = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
@@ -39,12 +42,12 @@ public sealed class PerfService
         peers.Handle(Protocol, ServeAsync, SwitchLimits.PerfStreams);
     }
 
-    /// <summary>Uploads, then downloads, over one new stream.</summary>
+    /// <summary>Measures an upload followed by a download over a new stream.</summary>
     /// <param name="peer">The server.</param>
-    /// <param name="upload">Bytes to send.</param>
-    /// <param name="download">Bytes to ask for.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="IOException">The peer cannot be reached, or sent fewer or more bytes.</exception>
+    /// <param name="upload">The number of bytes to send.</param>
+    /// <param name="download">The number of bytes to request.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="IOException">The peer is unreachable or sent the wrong number of bytes.</exception>
     public async Task<PerfResult> PerfAsync(PeerId peer, ulong upload, ulong download, CancellationToken cancellationToken = default)
     {
         await using var stream = await _switch.OpenStreamAsync(peer, [Protocol], cancellationToken).ConfigureAwait(false);
@@ -54,7 +57,7 @@ public sealed class PerfService
         }
         catch
         {
-            // Whoever uploads or downloads has nobody to do it for.
+            // Reset the stream so that the remote peer stops the transfer.
             stream.Reset();
             throw;
         }
@@ -80,7 +83,7 @@ public sealed class PerfService
 
             return received == download
                 ? new PerfResult(_time.GetElapsedTime(start, uploaded), _time.GetElapsedTime(uploaded))
-                : throw new IOException($"{stream.RemotePeer} sent {received} bytes where {download} were asked for.");
+                : throw new IOException($"Perf download failed: {stream.RemotePeer} sent {received} bytes; expected {download}.");
         }
         finally
         {
@@ -98,13 +101,13 @@ public sealed class PerfService
             for (var read = 0; read < sizeof(ulong); )
             {
                 var count = await stream.ReadAsync(buffer.AsMemory(read, sizeof(ulong) - read), idle.Token).ConfigureAwait(false);
-                read += count > 0 ? count : throw new PerfException("A perf stream ended before it said how much to send.");
+                read += count > 0 ? count : throw new PerfException("The perf stream ended before the download size was received.");
             }
 
             var wanted = BinaryPrimitives.ReadUInt64BigEndian(buffer);
             if (wanted > MaxDownload)
             {
-                throw new PerfException($"{wanted} bytes were asked for; at most {MaxDownload} are sent.");
+                throw new PerfException($"The requested perf download is {wanted} bytes; the maximum is {MaxDownload}.");
             }
 
             do

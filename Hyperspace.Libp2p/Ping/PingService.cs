@@ -3,10 +3,13 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Libp2p.Ping;
 
-/// <summary>Ping (libp2p/specs ping): 32 random bytes go out and come back; streams are served until the remote closes its side.</summary>
+/// <summary>
+/// The ping protocol (libp2p/specs ping). The client sends 32 random bytes and the server echoes them. A stream is served until the remote peer closes its
+/// write side.
+/// </summary>
 public sealed class PingService
 {
-    /// <summary>The protocol's name.</summary>
+    /// <summary>The protocol id.</summary>
     public const string Protocol = "/ipfs/ping/1.0.0";
 
     private const int Length = 32;
@@ -14,7 +17,7 @@ public sealed class PingService
     private readonly ISwitch _switch;
     private readonly TimeProvider _time;
 
-    /// <summary>Serves pings on <paramref name="peers"/>.</summary>
+    /// <summary>Creates the service and registers its protocol handler on <paramref name="peers"/>.</summary>
     public PingService(ISwitch peers, TimeProvider? time = null)
     {
         _switch = peers;
@@ -22,8 +25,8 @@ public sealed class PingService
         peers.Handle(Protocol, ServeAsync, SwitchLimits.PingStreams, runOnLimited: true);
     }
 
-    /// <summary>Pings a peer over a new stream and returns the round trip of the 32 bytes.</summary>
-    /// <exception cref="IOException">The peer cannot be reached, or answered with other bytes.</exception>
+    /// <summary>Pings a peer over a new stream and returns the round-trip time.</summary>
+    /// <exception cref="IOException">The peer is unreachable or did not echo the payload.</exception>
     public async Task<TimeSpan> PingAsync(PeerId peer, CancellationToken cancellationToken = default)
     {
         await using var stream = await _switch.OpenStreamAsync(peer, [Protocol], runOnLimited: true, cancellationToken).ConfigureAwait(false);
@@ -33,7 +36,7 @@ public sealed class PingService
         await stream.WriteAsync(sent, cancellationToken).ConfigureAwait(false);
         var whole = await ReadWholeAsync(stream, received, cancellationToken).ConfigureAwait(false);
         var elapsed = _time.GetElapsedTime(start);
-        return whole && received.AsSpan().SequenceEqual(sent) ? elapsed : throw new IOException($"{peer} did not send the ping's bytes back.");
+        return whole && received.AsSpan().SequenceEqual(sent) ? elapsed : throw new IOException($"Ping failed: {peer} did not echo the payload.");
     }
 
     private static async ValueTask<bool> ReadWholeAsync(IPeerStream stream, Memory<byte> buffer, CancellationToken cancellationToken)

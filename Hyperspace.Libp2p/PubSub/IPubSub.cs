@@ -1,88 +1,87 @@
 namespace Hyperspace.Libp2p.PubSub;
 
-/// <summary>A message that arrived on a topic, its StrictSign signature checked.</summary>
+/// <summary>A pubsub message whose StrictSign signature has been verified.</summary>
 /// <param name="Topic">The topic.</param>
-/// <param name="Author">Who signed it.</param>
-/// <param name="ReceivedFrom">The neighbour who brought it (this peer itself for its own).</param>
+/// <param name="Author">The peer that signed the message.</param>
+/// <param name="ReceivedFrom">The peer that forwarded the message, or this peer for a locally published message.</param>
 /// <param name="SequenceNumber">The author's sequence number.</param>
 /// <param name="Data">The payload.</param>
 /// <param name="Id">The message id.</param>
 public sealed record PubSubMessage(string Topic, PeerId Author, PeerId ReceivedFrom, ulong SequenceNumber, ReadOnlyMemory<byte> Data, ReadOnlyMemory<byte> Id)
 {
-    /// <summary>What the topic's validator made of the data, for the subscribers; null: nothing.</summary>
+    /// <summary>Data that the topic's validator attached for subscribers, or null if there is none.</summary>
     public object? ValidatorData { get; set; }
 }
 
-/// <summary>A validator's verdict (GossipSub v1.1 extended validators).</summary>
+/// <summary>The result of a topic validator (GossipSub v1.1 extended validators).</summary>
 public enum Validation
 {
-    /// <summary>Deliver and forward.</summary>
+    /// <summary>Deliver and forward the message.</summary>
     Accept,
 
-    /// <summary>Drop without penalty.</summary>
+    /// <summary>Drop the message without a penalty.</summary>
     Ignore,
 
-    /// <summary>Drop, and hold it against whoever forwarded it (P4).</summary>
+    /// <summary>Drop the message and penalize the peer that forwarded it (P4).</summary>
     Reject,
 }
 
-/// <summary>Judges a message before it is delivered or forwarded; pure and quick.</summary>
+/// <summary>Validates a message before it is delivered or forwarded. The validator must return quickly and have no side effects.</summary>
 public delegate Validation TopicValidator(PubSubMessage message);
 
 /// <summary>
-/// Judges a message with the help of something slow. Several run at once, so messages of the topic may be delivered in
-/// another order than they came. One that takes too long is cancelled and counts as <see cref="Validation.Ignore"/>.
+/// Validates a message asynchronously. Validations run concurrently, so the topic's messages may be delivered out of order. A validation that times out is
+/// canceled and treated as <see cref="Validation.Ignore"/>.
 /// </summary>
 public delegate ValueTask<Validation> AsyncTopicValidator(PubSubMessage message, CancellationToken cancellationToken);
 
-/// <summary>Counters since start.</summary>
-/// <param name="Published">Messages that this peer published.</param>
-/// <param name="Delivered">Messages from others, delivered once each.</param>
-/// <param name="Duplicates">Further copies of messages already seen.</param>
-/// <param name="Rejected">Messages refused for their signature, size or validator.</param>
-/// <param name="BytesIn">Bytes of GossipSub RPCs received.</param>
-/// <param name="BytesOut">Bytes of GossipSub RPCs sent.</param>
-/// <param name="Spared">Copies that were not sent, because their receivers said that they have the message (IDONTWANT).</param>
+/// <summary>Cumulative pubsub counters since startup.</summary>
+/// <param name="Published">The number of messages that this peer published.</param>
+/// <param name="Delivered">The number of distinct messages from other peers that were delivered.</param>
+/// <param name="Duplicates">The number of duplicate messages received.</param>
+/// <param name="Rejected">The number of messages rejected because of their signature or size, or by a validator.</param>
+/// <param name="BytesIn">The number of GossipSub RPC bytes received.</param>
+/// <param name="BytesOut">The number of GossipSub RPC bytes sent.</param>
+/// <param name="Spared">The number of message copies not sent because the recipient sent IDONTWANT.</param>
 public sealed record PubSubCounters(long Published, long Delivered, long Duplicates, long Rejected, long BytesIn, long BytesOut, long Spared);
 
 /// <summary>
-/// A message that its own author's validator does not accept: other peers run the same validators, and would hold the
-/// message against the peer that sent it.
+/// Thrown when the local validator does not accept a message that this peer is publishing. Other peers run the same validators and would penalize the sender.
 /// </summary>
 public sealed class UnfitMessageException(string message) : Exception(message);
 
-/// <summary>Publish and subscribe over the mesh.</summary>
+/// <summary>Publishes messages and subscribes to topics over the gossip mesh.</summary>
 public interface IPubSub
 {
-    /// <summary>Topics that this peer subscribes to.</summary>
+    /// <summary>The topics that this peer subscribes to.</summary>
     IReadOnlyCollection<string> Topics { get; }
 
-    /// <summary>Counters since start.</summary>
+    /// <summary>The cumulative counters since startup.</summary>
     PubSubCounters Counters { get; }
 
     /// <summary>
-    /// Joins a topic (idempotent, counted: leaves when the last handle is disposed). The handler gets messages one at a time, own ones
-    /// excepted.
+    /// Subscribes a handler to a topic. Subscriptions are reference-counted, and the topic is left when the last handle is disposed. The handler receives
+    /// messages one at a time, excluding those published by this peer.
     /// </summary>
     IDisposable Subscribe(string topic, Action<PubSubMessage> handler);
 
-    /// <summary>Signs and publishes; returns the message id. Works for topics that this peer does not subscribe to (fanout).</summary>
-    /// <exception cref="ArgumentException">The data is over the size limit or the topic name is empty or too long.</exception>
-    /// <exception cref="UnfitMessageException">This peer's own validator of the topic does not accept the data; nothing was sent.</exception>
+    /// <summary>Signs and publishes a message, and returns its id. Uses fanout if this peer does not subscribe to the topic.</summary>
+    /// <exception cref="ArgumentException">The data exceeds the size limit, or the topic name is empty or too long.</exception>
+    /// <exception cref="UnfitMessageException">The local validator for the topic did not accept the data. Nothing was sent.</exception>
     Task<ReadOnlyMemory<byte>> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default);
 
-    /// <summary>Sets the validator for every topic that starts with <paramref name="topicPrefix"/> (longest prefix wins).</summary>
+    /// <summary>Sets the validator for all topics that start with <paramref name="topicPrefix"/>. The longest matching prefix applies.</summary>
     void Validate(string topicPrefix, TopicValidator validator);
 
-    /// <summary>As <see cref="Validate(string, TopicValidator)"/>, with a validator that may wait.</summary>
+    /// <summary>Sets an asynchronous validator. See <see cref="Validate(string, TopicValidator)"/>.</summary>
     void Validate(string topicPrefix, AsyncTopicValidator validator);
 
-    /// <summary>Peers known to subscribe to a topic.</summary>
+    /// <summary>Returns the peers that are known to subscribe to a topic.</summary>
     IReadOnlyCollection<PeerId> SubscribersOf(string topic);
 
-    /// <summary>Topics that start so and that connected peers subscribe to, each with how many they are.</summary>
+    /// <summary>Returns the topics with the given prefix that connected peers subscribe to, with the subscriber count of each.</summary>
     IReadOnlyDictionary<string, int> TopicsOfPeers(string prefix);
 
-    /// <summary>Peers in this peer's mesh for a topic.</summary>
+    /// <summary>Returns the peers in this peer's mesh for a topic.</summary>
     IReadOnlyCollection<PeerId> MeshOf(string topic);
 }

@@ -9,16 +9,16 @@ using Hyperspace.Libp2p.Records.Wire;
 namespace Hyperspace.Libp2p.Records;
 
 /// <summary>
-/// A kind of signed envelope (libp2p/specs RFC 0002): the signature covers the domain, the payload's type and the payload, so
-/// that a record signed for one purpose passes for no other.
+/// Seals and opens one kind of signed envelope (libp2p/specs RFC 0002). The signature covers the domain, payload type and payload, so a record signed for one
+/// purpose is not valid for another.
 /// </summary>
-/// <param name="domain">What the signature is for.</param>
+/// <param name="domain">The domain separation string.</param>
 /// <param name="payloadType">The payload's multicodec.</param>
 internal sealed class RecordEnvelope(string domain, ReadOnlyMemory<byte> payloadType)
 {
     private readonly byte[] _domain = Encoding.ASCII.GetBytes(domain);
 
-    /// <summary>The envelope's bytes around a payload.</summary>
+    /// <summary>Signs a payload and returns the encoded envelope.</summary>
     public byte[] Seal(KeyPair keys, byte[] payload) =>
         new Envelope
         {
@@ -28,7 +28,10 @@ internal sealed class RecordEnvelope(string domain, ReadOnlyMemory<byte> payload
             Signature = ByteString.CopyFrom(keys.Sign(SignedBytes(payload))),
         }.ToByteArray();
 
-    /// <summary>Reads the payload of an envelope that <paramref name="signer"/> signed; false for damaged bytes, another signer, type or domain.</summary>
+    /// <summary>
+    /// Reads the payload of an envelope signed by <paramref name="signer"/>. Returns false if the envelope is malformed or has a different signer, payload type
+    /// or domain.
+    /// </summary>
     public bool TryOpen(ReadOnlySpan<byte> bytes, PeerId signer, [NotNullWhen(true)] out ByteString? payload)
     {
         payload = null;
@@ -55,7 +58,7 @@ internal sealed class RecordEnvelope(string domain, ReadOnlyMemory<byte> payload
         return true;
     }
 
-    /// <summary>Domain, payload type and payload, each with its length in front.</summary>
+    /// <summary>Returns the bytes to sign: the domain, payload type and payload, each length-prefixed.</summary>
     private byte[] SignedBytes(ReadOnlySpan<byte> payload)
     {
         var writer = new ArrayBufferWriter<byte>(payload.Length + 64);

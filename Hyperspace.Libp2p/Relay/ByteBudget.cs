@@ -1,13 +1,13 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>How many bytes one direction of a circuit may still carry.</summary>
-/// <param name="limit">In bytes; 0: any number.</param>
+/// <summary>Tracks the remaining data limit for one direction of a relay circuit.</summary>
+/// <param name="limit">The limit in bytes, or 0 for no limit.</param>
 internal struct ByteBudget(ulong limit)
 {
     private readonly bool _limited = limit > 0;
     private ulong _left = limit;
 
-    /// <summary>Takes what is allowed of <paramref name="count"/> bytes; less than asked means that the budget was overrun.</summary>
+    /// <summary>Consumes up to <paramref name="count"/> bytes and returns the number allowed. A smaller result means that the limit was exceeded.</summary>
     public int Take(int count)
     {
         if (!_limited)

@@ -3,10 +3,10 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>The parts of <c>/…/p2p/RELAY/p2p-circuit[/p2p/TARGET]</c>. A circuit through two relays is none.</summary>
-/// <param name="Relay">Who carries it.</param>
-/// <param name="RelayAddress">Where the relay is, with its <c>/p2p</c>; null when the address does not say.</param>
-/// <param name="Target">Who is at the end, if it says so.</param>
+/// <summary>The parts of a circuit address, <c>/…/p2p/RELAY/p2p-circuit[/p2p/TARGET]</c>. Circuits through more than one relay are not supported.</summary>
+/// <param name="Relay">The relay's peer id.</param>
+/// <param name="RelayAddress">The relay's address including its <c>/p2p</c> component, or null if only its peer id is specified.</param>
+/// <param name="Target">The destination's peer id, or null if it is not specified.</param>
 internal sealed record CircuitAddress(PeerId Relay, Multiaddr? RelayAddress, PeerId? Target)
 {
     private const string Marker = "p2p-circuit";

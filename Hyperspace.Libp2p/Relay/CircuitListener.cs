@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Listens at a relay: holds the reservation, refreshed before it runs out, and hands on the circuits. It ends by itself with the
-/// connection to the relay or the reservation.
+/// Listens for inbound circuits through a relay and refreshes the reservation before it expires. The listener stops when the relay connection closes or the
+/// reservation expires.
 /// </summary>
 internal sealed class CircuitListener : ITransportListener
 {
@@ -26,11 +26,11 @@ internal sealed class CircuitListener : ITransportListener
     private int _disposed;
 
     /// <param name="relay">The connection to the relay.</param>
-    /// <param name="dialed">Where the relay was dialed, if known.</param>
-    /// <param name="reserve">Asks the relay.</param>
-    /// <param name="changed">Notified when the addresses changed.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="logger">The log.</param>
+    /// <param name="dialed">The address at which the relay was dialed, or null if unknown.</param>
+    /// <param name="reserve">Requests a reservation from the relay.</param>
+    /// <param name="changed">Called when the listen addresses change.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="logger">The logger.</param>
     public CircuitListener(
         PeerConnection relay,
         Multiaddr? dialed,
@@ -50,24 +50,24 @@ internal sealed class CircuitListener : ITransportListener
         Ended = _end.Token;
     }
 
-    /// <summary>Cancelled when no circuits come here any more.</summary>
+    /// <summary>A token that is canceled when the listener stops accepting circuits.</summary>
     public CancellationToken Ended { get; }
 
-    /// <summary>What the relay promised last.</summary>
+    /// <summary>The latest reservation granted by the relay.</summary>
     public RelayReservation? Reservation { get; private set; }
 
     /// <inheritdoc/>
     public IReadOnlyList<Multiaddr> Addresses { get; private set; } = [];
 
-    /// <summary>Makes the reservation and holds it from then on.</summary>
-    /// <exception cref="IOException">The relay gives none.</exception>
+    /// <summary>Makes the reservation and starts refreshing it.</summary>
+    /// <exception cref="IOException">The relay did not grant a reservation.</exception>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         Take(await _reserve(_relay, cancellationToken).ConfigureAwait(false));
         _holding = HoldAsync();
     }
 
-    /// <summary>Puts a circuit in line; false when the line is full or the listener has ended.</summary>
+    /// <summary>Queues an inbound circuit. Returns false if the queue is full or the listener has stopped.</summary>
     public bool TryTake(RawConnection circuit) => _circuits.Writer.TryWrite(circuit);
 
     /// <inheritdoc/>
@@ -79,7 +79,7 @@ internal sealed class CircuitListener : ITransportListener
         }
         catch (ChannelClosedException)
         {
-            throw new ObjectDisposedException(nameof(CircuitListener), $"The reservation at {_relay.RemotePeer} has ended.");
+            throw new ObjectDisposedException(nameof(CircuitListener), $"The reservation at relay {_relay.RemotePeer} has ended.");
         }
     }
 
@@ -109,14 +109,14 @@ internal sealed class CircuitListener : ITransportListener
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
-            _logger.LogDebug("The reservation at {Relay} has ended: {Reason}", _relay.RemotePeer, e.Message);
+            _logger.LogDebug("Reservation at relay {Relay} ended: {Reason}", _relay.RemotePeer, e.Message);
         }
 
         Close();
         await _end.CancelAsync().ConfigureAwait(false);
     }
 
-    /// <summary>A refresh that fails is tried again as long as the old reservation holds.</summary>
+    /// <summary>Refreshes the reservation. A failed refresh is retried until the current reservation expires.</summary>
     private async Task RefreshAsync()
     {
         try
@@ -125,7 +125,7 @@ internal sealed class CircuitListener : ITransportListener
         }
         catch (IOException e) when (Reservation!.Expires > _time.GetUtcNow())
         {
-            _logger.LogDebug("The reservation at {Relay} was not refreshed: {Reason}", _relay.RemotePeer, e.Message);
+            _logger.LogDebug("Failed to refresh the reservation at relay {Relay}: {Reason}", _relay.RemotePeer, e.Message);
         }
     }
 
@@ -141,7 +141,7 @@ internal sealed class CircuitListener : ITransportListener
         }
     }
 
-    /// <summary>No circuits come any more; those that nobody took are closed.</summary>
+    /// <summary>Stops accepting circuits and closes those still in the queue.</summary>
     private void Close()
     {
         _circuits.Writer.TryComplete();

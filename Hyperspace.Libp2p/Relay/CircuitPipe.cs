@@ -2,29 +2,29 @@ using System.Buffers;
 
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>Why a circuit ended.</summary>
+/// <summary>The reason that a circuit ended.</summary>
 internal enum CircuitEnd
 {
-    /// <summary>Both ends closed.</summary>
+    /// <summary>Both peers closed the circuit.</summary>
     Closed,
 
-    /// <summary>An end wanted to send more than the limit.</summary>
+    /// <summary>A peer exceeded the data limit.</summary>
     ByteLimit,
 
-    /// <summary>It lasted as long as it may.</summary>
+    /// <summary>The circuit reached its duration limit.</summary>
     TimeLimit,
 
-    /// <summary>A stream broke.</summary>
+    /// <summary>A stream failed.</summary>
     Broken,
 }
 
 /// <summary>
-/// Joins two streams. Each direction reads only when the other end took what was read before, so a slow reader slows
-/// the sender; exactly the limit's bytes pass, and the first byte beyond it resets both streams.
+/// Copies bytes between two streams in both directions. Each direction reads only after its previous write completes, so a slow reader applies backpressure to
+/// the sender. Bytes are forwarded up to exactly the data limit, and the first byte beyond it resets both streams.
 /// </summary>
 internal static class CircuitPipe
 {
-    /// <summary>Carries bytes until both ends closed or a limit is reached; does not throw for what the ends do.</summary>
+    /// <summary>Relays bytes until both peers close or a limit is reached. Stream failures are returned as the result, not thrown.</summary>
     public static async Task<CircuitEnd> RunAsync(
         IPeerStream a,
         IPeerStream b,
@@ -38,7 +38,7 @@ internal static class CircuitPipe
         var ends = await Task.WhenAll(CopyAsync(a, b, limit.Bytes, bufferSize, lifetime), CopyAsync(b, a, limit.Bytes, bufferSize, lifetime))
             .ConfigureAwait(false);
 
-        // When one direction meets a limit, the other only finds its streams reset.
+        // Prefer a limit as the reason. When one direction reaches a limit, the other direction only sees a reset.
         return Array.Find(ends, e => e is CircuitEnd.ByteLimit or CircuitEnd.TimeLimit) is var cause and not CircuitEnd.Closed
             ? cause
             : Array.Find(ends, e => e != CircuitEnd.Closed);

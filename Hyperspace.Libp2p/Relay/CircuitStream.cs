@@ -2,12 +2,14 @@ using Hyperspace.Libp2p.Transports;
 
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>A stream to or from a relay as the bytes under a relayed connection, which is secured and multiplexed like any other.</summary>
+/// <summary>
+/// Adapts a stream to or from a relay as the transport of a relayed connection, which is then secured and multiplexed like any other connection.
+/// </summary>
 internal sealed class CircuitStream(IPeerStream stream) : DuplexStream
 {
     private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Completes when the relayed connection gave the stream up.</summary>
+    /// <summary>A task that completes when the relayed connection disposes the stream.</summary>
     public Task Disposed => _disposed.Task;
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => stream.ReadAsync(buffer, cancellationToken);
@@ -19,7 +21,7 @@ internal sealed class CircuitStream(IPeerStream stream) : DuplexStream
     {
         if (disposing && _disposed.TrySetResult())
         {
-            // Completes at once; nothing is waited for.
+            // This completes synchronously, so it does not need to be awaited.
             _ = stream.DisposeAsync();
         }
 

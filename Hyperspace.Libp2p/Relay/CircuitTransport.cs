@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Connections through a relay as a transport (libp2p/specs relay/circuit-v2). Dialing <c>/…/p2p/RELAY/p2p-circuit/p2p/TARGET</c>
-/// opens a circuit; listening on <c>/…/p2p/RELAY/p2p-circuit</c> holds a reservation there.
+/// The circuit relay transport (libp2p/specs relay/circuit-v2). Dialing <c>/…/p2p/RELAY/p2p-circuit/p2p/TARGET</c> opens a circuit. Listening on
+/// <c>/…/p2p/RELAY/p2p-circuit</c> maintains a reservation at the relay.
 /// </summary>
 internal sealed class CircuitTransport : ITransport
 {
@@ -20,7 +20,9 @@ internal sealed class CircuitTransport : ITransport
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
 
-    /// <summary>Takes circuits on <paramref name="peers"/>; hand it to <see cref="Libp2pSwitch.Use"/> as well.</summary>
+    /// <summary>
+    /// Creates the transport and registers the STOP protocol handler on <paramref name="peers"/>. Also pass the transport to <see cref="Libp2pSwitch.Use"/>.
+    /// </summary>
     public CircuitTransport(Libp2pSwitch peers, TimeProvider time, ILogger logger)
     {
         _switch = peers;
@@ -41,7 +43,7 @@ internal sealed class CircuitTransport : ITransport
     {
         if (!CircuitAddress.TryRead(address, out var circuit) || circuit.Target is not { } target)
         {
-            throw new IOException($"'{address}' does not say whom the relay should lead to: expected /…/p2p/RELAY/p2p-circuit/p2p/PEER.");
+            throw new IOException($"Relay address '{address}' has no destination peer: expected /…/p2p/RELAY/p2p-circuit/p2p/PEER.");
         }
 
         var relay = await ReachAsync(circuit, cancellationToken).ConfigureAwait(false);
@@ -54,7 +56,7 @@ internal sealed class CircuitTransport : ITransport
     {
         if (!CircuitAddress.TryRead(address, out var circuit))
         {
-            throw new IOException($"'{address}' names no relay to listen at: expected /…/p2p/RELAY/p2p-circuit.");
+            throw new IOException($"Invalid relay listen address '{address}': expected /…/p2p/RELAY/p2p-circuit.");
         }
 
         var relay = await ReachAsync(circuit, cancellationToken).ConfigureAwait(false);
@@ -62,10 +64,10 @@ internal sealed class CircuitTransport : ITransport
         if (!_listeners.TryAdd(circuit.Relay, listener))
         {
             await listener.DisposeAsync().ConfigureAwait(false);
-            throw new IOException($"This peer listens at the relay {circuit.Relay} already.");
+            throw new IOException($"This peer is already listening on relay {circuit.Relay}.");
         }
 
-        // Known before the relay is asked: a circuit may come on the heels of its answer.
+        // Register the listener before reserving, because a circuit may arrive right after the relay's response.
         listener.Ended.UnsafeRegister(_ => _listeners.TryRemove(new KeyValuePair<PeerId, CircuitListener>(circuit.Relay, listener)), null);
         try
         {
@@ -88,16 +90,16 @@ internal sealed class CircuitTransport : ITransport
         }
         catch (OperationCanceledException) when (late.TimedOut)
         {
-            throw new IOException($"The relay {relay.RemotePeer} did not answer within {RequestTimeout.TotalSeconds} s.");
+            throw new IOException($"The reservation request to relay {relay.RemotePeer} timed out after {RequestTimeout.TotalSeconds} s.");
         }
     }
 
-    /// <summary>A direct connection to the relay.</summary>
+    /// <summary>Returns a direct connection to the relay, dialing it if necessary.</summary>
     private async Task<PeerConnection> ReachAsync(CircuitAddress circuit, CancellationToken cancellationToken)
     {
         if (circuit.Relay == _switch.LocalPeer || circuit.Relay == circuit.Target)
         {
-            throw new IOException($"{circuit.Relay} does not relay to itself.");
+            throw new IOException($"Peer {circuit.Relay} cannot be both the relay and an endpoint of a circuit.");
         }
 
         if (_switch.DirectConnectionTo(circuit.Relay) is { } connected)
@@ -127,10 +129,10 @@ internal sealed class CircuitTransport : ITransport
             }
         }
 
-        throw new IOException($"The relay {circuit.Relay} cannot be reached{(failure is null ? "." : $": {failure.Message}")}", failure);
+        throw new IOException($"Relay {circuit.Relay} is unreachable{(failure is null ? "." : $": {failure.Message}")}", failure);
     }
 
-    /// <summary>A relay leads someone here; its stream carries the circuit till the circuit's connection ends.</summary>
+    /// <summary>Handles a STOP request for an inbound circuit. The stream carries the circuit until the relayed connection closes.</summary>
     private async Task ServeStopAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         var stop = (PeerStream)stream;

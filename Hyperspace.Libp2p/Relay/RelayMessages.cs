@@ -4,29 +4,29 @@ using Hyperspace.Libp2p.Relay.Wire;
 
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>Reads and writes the relay protocol's messages: a uvarint length and protobuf.</summary>
+/// <summary>Reads and writes circuit relay messages, which are uvarint length-prefixed protobuf.</summary>
 internal static class RelayMessages
 {
-    /// <summary>The protocol between a client and a relay.</summary>
+    /// <summary>The id of the HOP protocol, used between a client and a relay.</summary>
     public const string HopProtocol = "/libp2p/circuit/relay/0.2.0/hop";
 
-    /// <summary>The protocol between a relay and the target of a circuit.</summary>
+    /// <summary>The id of the STOP protocol, used between a relay and a circuit's target.</summary>
     public const string StopProtocol = "/libp2p/circuit/relay/0.2.0/stop";
 
-    /// <summary>Reads the next message of a stream.</summary>
-    /// <exception cref="RelayProtocolException">Too long, cut off, or no message of the protocol.</exception>
+    /// <summary>Reads the next relay message from a stream.</summary>
+    /// <exception cref="RelayProtocolException">The message is too large, truncated or not a relay message.</exception>
     public static async Task<T> ReadAsync<T>(IPeerStream stream, MessageParser<T> parser, CancellationToken cancellationToken)
         where T : IMessage<T>
     {
         try
         {
             var bytes = await stream.ReadMessageAsync(RelayServiceLimits.MaxMessageBytes, cancellationToken).ConfigureAwait(false)
-                ?? throw new EndOfStreamException("The remote closed the stream without a message.");
+                ?? throw new EndOfStreamException("The remote peer closed the stream without sending a message.");
             return parser.ParseFrom(bytes);
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or MessageFramingException or EndOfStreamException)
         {
-            throw new RelayProtocolException($"The relay message cannot be read: {e.Message}", e);
+            throw new RelayProtocolException($"Invalid relay message: {e.Message}", e);
         }
     }
 
@@ -43,7 +43,7 @@ internal static class RelayMessages
 
     public static StopMessage StopStatus(RelayStatus status) => new() { Type = StopMessage.Types.Type.Status, Status = (uint)status };
 
-    /// <summary>Who a message is about; null when it does not say, or not readably.</summary>
+    /// <summary>Returns the peer id in a message, or null if it is absent or invalid.</summary>
     public static PeerId? PeerOf(Peer? peer)
     {
         try
@@ -56,7 +56,7 @@ internal static class RelayMessages
         }
     }
 
-    /// <summary>The addresses among those of a message that this peer can read.</summary>
+    /// <summary>Parses the addresses in a message, skipping those that are invalid or unsupported.</summary>
     public static IReadOnlyList<Multiaddr> AddressesOf(IEnumerable<ByteString> addresses)
     {
         var read = new List<Multiaddr>();
@@ -68,7 +68,7 @@ internal static class RelayMessages
             }
             catch (FormatException)
             {
-                // Of a transport that this peer does not know.
+                // Skip addresses of unsupported transports.
             }
         }
 

@@ -3,12 +3,12 @@ using Hyperspace.Libp2p.Relay.Wire;
 
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>What a relay promised this peer.</summary>
-/// <param name="Relay">Who.</param>
-/// <param name="Expires">Until when.</param>
-/// <param name="Addresses">Where others reach the relay, each with its <c>/p2p</c>; what the relay says, unproven.</param>
-/// <param name="Limit">What each circuit may use.</param>
-/// <param name="Voucher">The relay's signed word, if it gave one.</param>
+/// <summary>A reservation that a relay granted to this peer.</summary>
+/// <param name="Relay">The relay's peer id.</param>
+/// <param name="Expires">The time at which the reservation expires.</param>
+/// <param name="Addresses">The relay's addresses, each with its <c>/p2p</c> component. They are reported by the relay and not verified.</param>
+/// <param name="Limit">The limits that apply to each circuit.</param>
+/// <param name="Voucher">The reservation voucher signed by the relay, or null if it sent none.</param>
 internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IReadOnlyList<Multiaddr> Addresses, RelayLimit Limit, ReservationVoucher? Voucher)
 {
     private static readonly TimeSpan LongestLead = TimeSpan.FromMinutes(5);
@@ -16,8 +16,8 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
     private static readonly TimeSpan ShortestWait = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long to wait before the reservation is refreshed: till a quarter of its time, at most five minutes, is left; at least a second,
-    /// so that no relay can make this peer ask without pause.
+    /// Returns the delay before the next refresh. The refresh is due when a quarter of the remaining time is left, but no earlier than five minutes before
+    /// expiry. The delay is clamped to between one second and 12 hours, so a relay cannot force a tight request loop.
     /// </summary>
     public static TimeSpan RefreshAfter(DateTimeOffset now, DateTimeOffset expires)
     {
@@ -28,24 +28,26 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
             : wait;
     }
 
-    /// <summary>Judges a relay's answer to RESERVE.</summary>
-    /// <exception cref="RelayRefusedException">The relay said no.</exception>
-    /// <exception cref="RelayProtocolException">No answer to that question, a reservation that is over already, or a voucher that does not fit.</exception>
+    /// <summary>Validates a relay's response to RESERVE and returns the reservation.</summary>
+    /// <exception cref="RelayRefusedException">The relay refused the reservation.</exception>
+    /// <exception cref="RelayProtocolException">
+    /// The response is not a STATUS message, the reservation has already expired, or the voucher is invalid.
+    /// </exception>
     public static RelayReservation Read(HopMessage answer, PeerId relay, PeerId local, DateTimeOffset now)
     {
         if (answer is not { HasType: true, Type: HopMessage.Types.Type.Status, HasStatus: true })
         {
-            throw new RelayProtocolException($"{relay} answered a RESERVE with something that is no status.");
+            throw new RelayProtocolException($"Invalid RESERVE response from relay {relay}: expected a STATUS message.");
         }
 
         if ((RelayStatus)answer.Status != RelayStatus.Ok)
         {
-            throw new RelayRefusedException($"{relay} gives no reservation: {(RelayStatus)answer.Status}.", (RelayStatus)answer.Status);
+            throw new RelayRefusedException($"Relay {relay} refused the reservation: {(RelayStatus)answer.Status}.", (RelayStatus)answer.Status);
         }
 
         if (answer.Reservation is not { HasExpire: true } reservation || !UnixSeconds.TryRead(reservation.Expire, out var expires) || expires <= now)
         {
-            throw new RelayProtocolException($"{relay} gave a reservation that does not say until when, or that is over already (do both clocks agree?).");
+            throw new RelayProtocolException($"The reservation from relay {relay} has no valid expiry time or has already expired. Check that both clocks are correct.");
         }
 
         return new RelayReservation(
@@ -66,5 +68,5 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
     private static ReservationVoucher? ReadVoucher(Reservation reservation, PeerId relay, PeerId local) =>
         !reservation.HasVoucher ? null
         : ReservationVoucher.TryOpen(reservation.Voucher.Span, relay) is { } voucher && voucher.Peer == local ? voucher
-        : throw new RelayProtocolException($"{relay} gave a voucher that it did not sign for this peer.");
+        : throw new RelayProtocolException($"Invalid reservation voucher from relay {relay}: expected a voucher signed by the relay for this peer.");
 }

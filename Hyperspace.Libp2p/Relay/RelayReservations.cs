@@ -6,8 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Keeps a reservation at each of some relays for as long as they are wanted: a relay that is gone or refuses is asked again, ever less
-/// often.
+/// Maintains a reservation at each configured relay while enabled. If a relay is unreachable or refuses, the reservation is retried with exponential backoff.
 /// </summary>
 public sealed class RelayReservations : IAsyncDisposable
 {
@@ -22,18 +21,18 @@ public sealed class RelayReservations : IAsyncDisposable
     private CancellationTokenSource? _wanted;
     private Task _keeping = Task.CompletedTask;
 
-    /// <summary>Sets it up; nothing is asked before <see cref="Want"/>.</summary>
-    /// <param name="peers">The switch; it needs the relay transport (<see cref="RelayExtensions.UseRelays"/>).</param>
-    /// <param name="relays">Where the relays are, each with its <c>/p2p</c>.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="logger">The log.</param>
-    /// <exception cref="ArgumentException">An address does not say which peer the relay is.</exception>
+    /// <summary>Creates the manager. No reservations are requested until <see cref="Want"/> is called.</summary>
+    /// <param name="peers">The switch, which must have the relay transport (<see cref="RelayExtensions.UseRelays"/>).</param>
+    /// <param name="relays">The relay addresses, each with its <c>/p2p</c> component.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="logger">The logger.</param>
+    /// <exception cref="ArgumentException">A relay address has no peer id.</exception>
     public RelayReservations(Libp2pSwitch peers, IReadOnlyList<Multiaddr> relays, TimeProvider? time = null, ILogger<RelayReservations>? logger = null)
     {
         ArgumentNullException.ThrowIfNull(relays);
         if (relays.FirstOrDefault(r => r.PeerId is null) is { } nameless)
         {
-            throw new ArgumentException($"'{nameless}' does not say which peer the relay is: add its /p2p/….", nameof(relays));
+            throw new ArgumentException($"Relay address '{nameless}' has no peer id. Append /p2p/<peer id>.", nameof(relays));
         }
 
         _switch = peers;
@@ -42,7 +41,7 @@ public sealed class RelayReservations : IAsyncDisposable
         _logger = logger ?? NullLogger<RelayReservations>.Instance;
     }
 
-    /// <summary>Says whether reservations are wanted from now on; a peer that others reach directly needs none.</summary>
+    /// <summary>Enables or disables the reservations. A publicly reachable peer does not need them.</summary>
     public void Want(bool wanted)
     {
         lock (_gate)
@@ -65,7 +64,7 @@ public sealed class RelayReservations : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives the reservations up.</summary>
+    /// <summary>Releases the reservations.</summary>
     public async ValueTask DisposeAsync()
     {
         Want(false);
@@ -82,14 +81,14 @@ public sealed class RelayReservations : IAsyncDisposable
                 var listener = await _switch.ListenAsync(Multiaddr.Parse($"{relay}/p2p-circuit"), stop).ConfigureAwait(false);
                 await using (listener.ConfigureAwait(false))
                 {
-                    _logger.LogInformation("Others can reach this peer through the relay {Relay}", relay);
+                    _logger.LogInformation("Reservation acquired: this peer is reachable through relay {Relay}", relay);
                     pause = FirstPause;
                     await UntilEndAsync((CircuitListener)listener, stop).ConfigureAwait(false);
                 }
             }
             catch (IOException e)
             {
-                _logger.LogInformation("No reservation at the relay {Relay}: {Reason}", relay, e.Message);
+                _logger.LogInformation("Reservation at relay {Relay} failed: {Reason}", relay, e.Message);
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
             {

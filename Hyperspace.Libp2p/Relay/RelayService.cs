@@ -9,14 +9,14 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Relay;
 
 /// <summary>
-/// Serves Circuit Relay v2 (libp2p/specs relay/circuit-v2): keeps reservations and carries circuits to the peers that have one.
-/// It never dials for a circuit, never carries one over another relay, and takes no reservation from behind one.
+/// The Circuit Relay v2 service (libp2p/specs relay/circuit-v2). Grants reservations and relays circuits to peers that hold one. The service never dials a
+/// target, never relays over another relay, and rejects requests that arrive over a relayed connection.
 /// </summary>
 public sealed class RelayService
 {
     private const int MaxReservationAddresses = 16;
 
-    /// <summary>Streams of a peer for requests, besides those that carry circuits.</summary>
+    /// <summary>The number of request streams allowed per peer, in addition to its circuit streams.</summary>
     private const int RequestStreams = 8;
 
     private static readonly string[] Stop = [RelayMessages.StopProtocol];
@@ -29,12 +29,12 @@ public sealed class RelayService
     private readonly ILogger _logger;
     private readonly RelayTable _table;
 
-    /// <summary>Offers the service on <paramref name="peers"/>.</summary>
+    /// <summary>Creates the service and registers the HOP protocol handler on <paramref name="peers"/>.</summary>
     /// <param name="peers">The switch.</param>
-    /// <param name="keys">Its key, which signs the vouchers.</param>
-    /// <param name="options">The limits.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="logger">The log.</param>
+    /// <param name="keys">The switch's key pair, used to sign reservation vouchers.</param>
+    /// <param name="options">The relay limits, or null for the defaults.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="logger">The logger.</param>
     public RelayService(Libp2pSwitch peers, KeyPair keys, RelayServiceOptions? options = null, TimeProvider? time = null, ILogger<RelayService>? logger = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
@@ -48,7 +48,7 @@ public sealed class RelayService
         peers.Handle(RelayMessages.HopProtocol, ServeAsync, _options.MaxCircuitsPerPeer + RequestStreams, runOnLimited: false);
     }
 
-    /// <summary>Reservations that hold.</summary>
+    /// <summary>The number of active reservations.</summary>
     public int ReservationCount
     {
         get
@@ -60,7 +60,7 @@ public sealed class RelayService
         }
     }
 
-    /// <summary>Circuits that are open.</summary>
+    /// <summary>The number of open circuits.</summary>
     public int CircuitCount
     {
         get
@@ -89,7 +89,7 @@ public sealed class RelayService
             }
         }
 
-        // A group there always is, but for a connection that came over a relay.
+        // The IP group is null only for a relayed connection.
         var ip = IpGroup.Of(hop.Connection.RemoteAddress)?.ToString();
         switch (request)
         {
@@ -125,7 +125,7 @@ public sealed class RelayService
 
         if (status != RelayStatus.Ok)
         {
-            _logger.LogDebug("{Peer} gets no reservation: {Status}", peer, status);
+            _logger.LogDebug("Refused a relay reservation for {Peer}: {Status}", peer, status);
             return RelayMessages.HopStatus(status);
         }
 
@@ -149,7 +149,7 @@ public sealed class RelayService
         return answer;
     }
 
-    /// <summary>Ends the peer's reservation when its last direct connection ends.</summary>
+    /// <summary>Removes the peer's reservation when its last direct connection closes.</summary>
     private void Watch(PeerConnection connection) =>
         connection.ClosedToken.UnsafeRegister(
             _ =>
@@ -185,7 +185,7 @@ public sealed class RelayService
 
         if (circuit is null)
         {
-            _logger.LogDebug("{Source} gets no circuit to {Target}: {Status}", hop.RemotePeer, target, status);
+            _logger.LogDebug("Refused a circuit from {Source} to {Target}: {Status}", hop.RemotePeer, target, status);
             await AnswerAsync(hop, RelayMessages.HopStatus(status), cancellationToken).ConfigureAwait(false);
             return;
         }
@@ -223,10 +223,13 @@ public sealed class RelayService
         }
 
         var end = await CircuitPipe.RunAsync(hop, stop, _options.CircuitLimit, _options.BufferSize, _time, cancellationToken).ConfigureAwait(false);
-        _logger.LogDebug("The circuit from {Source} to {Target} ended: {End}", circuit.Source, circuit.Target, end);
+        _logger.LogDebug("Circuit from {Source} to {Target} ended: {End}", circuit.Source, circuit.Target, end);
     }
 
-    /// <summary>Asks the target over a connection that is there; null when there is none or the target does not want to.</summary>
+    /// <summary>
+    /// Opens a STOP stream to the target over an existing direct connection. Returns null if there is no such connection or the target does not accept the
+    /// circuit.
+    /// </summary>
     private async Task<PeerStream?> OpenStopAsync(Circuit circuit, CancellationToken cancellationToken)
     {
         if (_switch.DirectConnectionTo(circuit.Target) is not { } connection)
@@ -252,11 +255,11 @@ public sealed class RelayService
                 return stop;
             }
 
-            _logger.LogDebug("{Target} takes no circuit: {Status}", circuit.Target, (RelayStatus)answer.Status);
+            _logger.LogDebug("Circuit refused by target {Target}: {Status}", circuit.Target, (RelayStatus)answer.Status);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            _logger.LogDebug("{Target} takes no circuit: {Reason}", circuit.Target, e.Message);
+            _logger.LogDebug("Failed to open a circuit to target {Target}: {Reason}", circuit.Target, e.Message);
         }
 
         if (stop is not null)

@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>What a relay gives away. The defaults suit a public relay: enough to find each other, not enough to move files.</summary>
+/// <summary>Options for the relay service. The defaults suit a public relay: they are enough for peers to find each other, but not to transfer files.</summary>
 public sealed record RelayServiceOptions
 {
     /// <inheritdoc cref="RelayServiceLimits.ReservationTtl"/>
@@ -18,7 +18,7 @@ public sealed record RelayServiceOptions
     /// <inheritdoc cref="RelayServiceLimits.MaxCircuitsPerPeer"/>
     public int MaxCircuitsPerPeer { get; init; } = RelayServiceLimits.MaxCircuitsPerPeer;
 
-    /// <summary>What each circuit may use.</summary>
+    /// <summary>The duration and data limits of each circuit.</summary>
     public RelayLimit CircuitLimit { get; init; } = new(RelayServiceLimits.CircuitTime, RelayServiceLimits.CircuitBytes);
 
     /// <inheritdoc cref="RelayServiceLimits.RequestsPerMinutePerIp"/>

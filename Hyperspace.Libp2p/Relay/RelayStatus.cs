@@ -1,42 +1,44 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>How a relay or its target answers (libp2p/specs relay/circuit-v2); other numbers may come from the wire.</summary>
+/// <summary>
+/// The status code in a response from a relay or a circuit's target (libp2p/specs relay/circuit-v2). Remote peers may send values that are not listed here.
+/// </summary>
 public enum RelayStatus
 {
-    /// <summary>The answer carries no status.</summary>
+    /// <summary>The response has no status.</summary>
     None = 0,
 
-    /// <summary>Done.</summary>
+    /// <summary>The request succeeded.</summary>
     Ok = 100,
 
-    /// <summary>The relay takes no reservation, for instance because it has too many.</summary>
+    /// <summary>The relay refused the reservation, for example because it has too many.</summary>
     ReservationRefused = 200,
 
-    /// <summary>Too many circuits, of the initiator, of the target or in all.</summary>
+    /// <summary>The circuit limit for the initiator, the target or the whole relay was reached.</summary>
     ResourceLimitExceeded = 201,
 
-    /// <summary>This peer may not do that here.</summary>
+    /// <summary>The peer is not permitted to make this request.</summary>
     PermissionDenied = 202,
 
-    /// <summary>The relay could not reach the target, or the target did not take the circuit.</summary>
+    /// <summary>The relay could not reach the target, or the target did not accept the circuit.</summary>
     ConnectionFailed = 203,
 
     /// <summary>The target has no reservation at this relay.</summary>
     NoReservation = 204,
 
-    /// <summary>The request could not be read.</summary>
+    /// <summary>The request was malformed.</summary>
     MalformedMessage = 400,
 
-    /// <summary>The request is none that is expected here.</summary>
+    /// <summary>The message type was not expected.</summary>
     UnexpectedMessage = 401,
 }
 
-/// <summary>A relay, or the target behind it, said no.</summary>
+/// <summary>Thrown when a relay or a circuit's target refuses a request.</summary>
 public sealed class RelayRefusedException(string message, RelayStatus status) : IOException(message)
 {
-    /// <summary>Why.</summary>
+    /// <summary>The status code of the refusal.</summary>
     public RelayStatus Status { get; } = status;
 }
 
-/// <summary>A relay's answer breaks the protocol: no status, or a voucher that does not fit.</summary>
+/// <summary>Thrown when a relay message violates the protocol, for example with a missing status or an invalid voucher.</summary>
 public sealed class RelayProtocolException(string message, Exception? inner = null) : ProtocolViolationException(message, inner);

@@ -1,13 +1,13 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>A circuit that a relay carries.</summary>
-/// <param name="Source">Who asked for it.</param>
-/// <param name="Target">Who has the reservation.</param>
+/// <summary>A circuit through a relay.</summary>
+/// <param name="Source">The peer that requested the circuit.</param>
+/// <param name="Target">The destination peer, which holds the reservation.</param>
 internal sealed record Circuit(PeerId Source, PeerId Target);
 
 /// <summary>
-/// What a relay has promised: reservations and circuits, and the limits on both (libp2p/specs relay/circuit-v2). It decides; the
-/// service does what it says. Not thread-safe; time only moves by the arguments.
+/// Tracks a relay's reservations and circuits and enforces their limits (libp2p/specs relay/circuit-v2). <see cref="RelayService"/> executes the decisions. The
+/// caller supplies the time. This type is not thread-safe.
 /// </summary>
 internal sealed class RelayTable(RelayServiceOptions options)
 {
@@ -18,14 +18,14 @@ internal sealed class RelayTable(RelayServiceOptions options)
     private readonly Dictionary<PeerId, int> _circuitsTo = [];
     private readonly RequestRates<string> _rates = new(options.RequestsPerMinutePerIp, MaxRateKeys);
 
-    /// <summary>Circuits that are open.</summary>
+    /// <summary>The number of open circuits.</summary>
     public int CircuitCount { get; private set; }
 
-    /// <summary>Makes or refreshes a peer's reservation.</summary>
-    /// <param name="peer">Who asks.</param>
-    /// <param name="ip">Where it is connected from; an IPv6 address cut to its /64.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="expires">When the reservation ends, to the second, if the answer is Ok.</param>
+    /// <summary>Creates or refreshes a peer's reservation.</summary>
+    /// <param name="peer">The peer that requests the reservation.</param>
+    /// <param name="ip">The peer's remote IP address. An IPv6 address is truncated to its /64.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="expires">The reservation's expiry time in whole seconds, if the result is Ok.</param>
     public RelayStatus Reserve(PeerId peer, string ip, DateTimeOffset now, out DateTimeOffset expires)
     {
         expires = default;
@@ -41,23 +41,23 @@ internal sealed class RelayTable(RelayServiceOptions options)
             return RelayStatus.ReservationRefused;
         }
 
-        // To whole seconds, as the voucher says it: the relay must not take a shorter view than its word.
+        // Truncate to whole seconds to match the voucher, so that the reservation never expires earlier than the voucher states.
         expires = DateTimeOffset.FromUnixTimeSeconds((now + options.ReservationTtl).ToUnixTimeSeconds());
         _reservations[peer] = (ip, expires);
         return RelayStatus.Ok;
     }
 
-    /// <summary>Reservations that hold.</summary>
+    /// <summary>Returns the number of active reservations.</summary>
     public int CountReservations(DateTimeOffset now)
     {
         DropExpired(now);
         return _reservations.Count;
     }
 
-    /// <summary>True while the peer's reservation holds.</summary>
+    /// <summary>Returns whether the peer has an active reservation.</summary>
     public bool HasReservation(PeerId peer, DateTimeOffset now) => _reservations.TryGetValue(peer, out var r) && r.Expires > now;
 
-    /// <summary>Opens a circuit; give it back to <see cref="End"/>.</summary>
+    /// <summary>Opens a circuit. Pass the circuit to <see cref="End"/> when it closes.</summary>
     public RelayStatus Begin(PeerId source, PeerId target, string ip, DateTimeOffset now, out Circuit? circuit)
     {
         circuit = null;
@@ -92,7 +92,7 @@ internal sealed class RelayTable(RelayServiceOptions options)
         return RelayStatus.Ok;
     }
 
-    /// <summary>A circuit ended; call it once for each.</summary>
+    /// <summary>Releases a closed circuit. Call this exactly once per circuit.</summary>
     public void End(Circuit circuit)
     {
         CircuitCount--;
@@ -100,7 +100,7 @@ internal sealed class RelayTable(RelayServiceOptions options)
         Decrement(_circuitsTo, circuit.Target);
     }
 
-    /// <summary>The peer disconnected: its reservation ends with its last connection.</summary>
+    /// <summary>Removes a peer's reservation after its last connection closes.</summary>
     public void PeerGone(PeerId peer) => _reservations.Remove(peer);
 
     private static void Decrement(Dictionary<PeerId, int> counts, PeerId peer)

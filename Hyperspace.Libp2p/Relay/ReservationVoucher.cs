@@ -5,15 +5,15 @@ using Hyperspace.Libp2p.Relay.Wire;
 
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>A relay's signed word that it serves a peer until a time (libp2p/specs relay/circuit-v2, reservation vouchers).</summary>
-/// <param name="Relay">Who gives it.</param>
-/// <param name="Peer">Whom it serves.</param>
-/// <param name="Expires">Until when, to the second.</param>
+/// <summary>A relay's signed statement that it relays traffic for a peer until a given time (libp2p/specs relay/circuit-v2, reservation vouchers).</summary>
+/// <param name="Relay">The relay that issued the voucher.</param>
+/// <param name="Peer">The peer that holds the reservation.</param>
+/// <param name="Expires">The expiry time, in whole seconds.</param>
 public sealed record ReservationVoucher(PeerId Relay, PeerId Peer, DateTimeOffset Expires)
 {
     private static readonly RecordEnvelope Kind = new("libp2p-relay-rsvp", new byte[] { 0x03, 0x02 });
 
-    /// <summary>The voucher in an envelope signed by the relay's key.</summary>
+    /// <summary>Returns the voucher in an envelope signed with the relay's key.</summary>
     public byte[] Seal(KeyPair relayKeys) =>
         Kind.Seal(
             relayKeys,
@@ -25,7 +25,9 @@ public sealed record ReservationVoucher(PeerId Relay, PeerId Peer, DateTimeOffse
             }.ToByteArray()
         );
 
-    /// <summary>Reads a voucher that <paramref name="relay"/> signed; null for damaged bytes, another signer, or a voucher in another relay's name.</summary>
+    /// <summary>
+    /// Reads a voucher signed by <paramref name="relay"/>. Returns null if the envelope is malformed, has another signer, or names another relay.
+    /// </summary>
     public static ReservationVoucher? TryOpen(ReadOnlySpan<byte> envelope, PeerId relay)
     {
         if (!Kind.TryOpen(envelope, relay, out var payload))

@@ -1,11 +1,11 @@
 namespace Hyperspace.Libp2p.Relay;
 
-/// <summary>Points in time as the protocol writes them.</summary>
+/// <summary>Converts the relay protocol's Unix timestamps, which are in seconds.</summary>
 internal static class UnixSeconds
 {
     private static readonly ulong Last = (ulong)DateTimeOffset.MaxValue.ToUnixTimeSeconds();
 
-    /// <summary>False for a number that no date can hold.</summary>
+    /// <summary>Converts Unix seconds to a time. Returns false if the value is out of range.</summary>
     public static bool TryRead(ulong seconds, out DateTimeOffset time)
     {
         time = seconds <= Last ? DateTimeOffset.FromUnixTimeSeconds((long)seconds) : default;

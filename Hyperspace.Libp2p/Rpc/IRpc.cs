@@ -1,62 +1,66 @@
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>An inbound call of <c>/hyperspace/rpc/1.0.0</c>.</summary>
-/// <param name="Caller">Who calls, proven by the secure channel.</param>
-/// <param name="Method">The method's name.</param>
-/// <param name="Payload">The request.</param>
-/// <param name="Deadline">When the caller stops waiting; the handler's token is cancelled then, and when the caller cancels or goes away.</param>
+/// <param name="Caller">The calling peer, authenticated by the secure channel.</param>
+/// <param name="Method">The method name.</param>
+/// <param name="Payload">The request payload.</param>
+/// <param name="Deadline">
+/// The time at which the caller stops waiting. The handler's token is canceled at this time, or earlier if the caller cancels or disconnects.
+/// </param>
 public sealed record RpcCall(PeerId Caller, string Method, ReadOnlyMemory<byte> Payload, DateTimeOffset Deadline);
 
-/// <summary>Serves a method: yields one frame (unary) or many (server streaming). Throw <see cref="RpcException"/> to answer with a code.</summary>
+/// <summary>
+/// Handles an RPC method by yielding one frame (unary) or several frames (server streaming). Throw <see cref="RpcException"/> to return an error status.
+/// </summary>
 public delegate IAsyncEnumerable<ReadOnlyMemory<byte>> RpcHandler(RpcCall call, CancellationToken cancellationToken);
 
-/// <summary>How a call failed.</summary>
+/// <summary>The status code of a failed RPC.</summary>
 public enum RpcStatus
 {
-    /// <summary>The peer cannot be reached, or the stream broke before the end: the outcome is unknown.</summary>
+    /// <summary>The peer is unreachable, or the stream failed before the call completed. The outcome is unknown.</summary>
     Unavailable = 1,
 
-    /// <summary>The deadline passed; the outcome is unknown.</summary>
+    /// <summary>The deadline passed. The outcome is unknown.</summary>
     DeadlineExceeded = 2,
 
-    /// <summary>The caller cancelled.</summary>
+    /// <summary>The call was canceled.</summary>
     Cancelled = 3,
 
-    /// <summary>The remote does not serve the method.</summary>
+    /// <summary>The remote peer does not implement the method.</summary>
     Unimplemented = 4,
 
-    /// <summary>The request was not understood.</summary>
+    /// <summary>The request is invalid.</summary>
     InvalidArgument = 5,
 
-    /// <summary>Too many calls at once, or too large a frame.</summary>
+    /// <summary>There are too many concurrent calls, or a frame is too large.</summary>
     ResourceExhausted = 6,
 
     /// <summary>The handler failed.</summary>
     Internal = 7,
 
-    /// <summary>The remote refused the call.</summary>
+    /// <summary>The remote peer denied the call.</summary>
     PermissionDenied = 8,
 }
 
-/// <summary>A call that did not end well; <see cref="Status"/> says how.</summary>
+/// <summary>Thrown when an RPC fails. <see cref="Status"/> identifies the cause.</summary>
 public sealed class RpcException(RpcStatus status, string message, Exception? inner = null) : Exception(message, inner)
 {
-    /// <summary>How it failed.</summary>
+    /// <summary>The status code of the failure.</summary>
     public RpcStatus Status { get; } = status;
 
-    /// <summary>True when nothing of the request was sent: the peer can't have done anything.</summary>
+    /// <summary>Whether the call failed before any part of the request was sent, so the remote peer cannot have executed it.</summary>
     public bool IsUnsent { get; init; }
 }
 
-/// <summary>Direct calls between peers: length-prefixed protobuf frames, unary and server streaming, deadlines, cancellation.</summary>
+/// <summary>Direct calls between peers using length-prefixed protobuf frames. Supports unary and server-streaming calls, deadlines and cancellation.</summary>
 public interface IRpc
 {
-    /// <summary>Serves <paramref name="method"/>.</summary>
+    /// <summary>Registers the handler for <paramref name="method"/>.</summary>
     void Handle(string method, RpcHandler handler);
 
     /// <summary>
-    /// Calls a peer and yields its frames; a broken, late or refused call throws <see cref="RpcException"/>. Stopping the enumeration
-    /// cancels the call at the remote.
+    /// Calls a peer and yields the response frames. Throws <see cref="RpcException"/> if the call fails, times out or is rejected. Stopping the enumeration
+    /// cancels the call on the remote peer.
     /// </summary>
     IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
         PeerId peer,
@@ -67,11 +71,13 @@ public interface IRpc
     );
 }
 
-/// <summary>Calls with exactly one answer.</summary>
+/// <summary>Extension methods for unary calls, which have exactly one response frame.</summary>
 public static class RpcUnary
 {
-    /// <summary>Calls a peer and returns its one frame, once the peer has ended the call (so that nothing is cancelled behind the frame).</summary>
-    /// <exception cref="RpcException">The call failed, or the peer answered with no frame or with several.</exception>
+    /// <summary>
+    /// Calls a peer and returns its single response frame. Waits for the peer to complete the call, so that work after the frame is not canceled.
+    /// </summary>
+    /// <exception cref="RpcException">The call failed, or the peer did not return exactly one frame.</exception>
     public static async Task<ReadOnlyMemory<byte>> CallUnaryAsync(
         this IRpc rpc,
         PeerId peer,
@@ -84,9 +90,9 @@ public static class RpcUnary
         ReadOnlyMemory<byte>? answer = null;
         await foreach (var frame in rpc.CallAsync(peer, method, payload, deadline, cancellationToken).ConfigureAwait(false))
         {
-            answer = answer is null ? frame : throw new RpcException(RpcStatus.Internal, $"The peer answered '{method}' with more than one frame.");
+            answer = answer is null ? frame : throw new RpcException(RpcStatus.Internal, $"The peer returned more than one frame for unary method '{method}'.");
         }
 
-        return answer ?? throw new RpcException(RpcStatus.Internal, $"The peer ended '{method}' without an answer.");
+        return answer ?? throw new RpcException(RpcStatus.Internal, $"The peer completed '{method}' without returning a response.");
     }
 }

@@ -5,23 +5,23 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Rpc;
 
-/// <summary>Serves one stream: reads the request, runs the handler, writes its frames and how it ended.</summary>
+/// <summary>Handles one inbound RPC stream: reads the request, runs the handler, and writes the response frames and the final status.</summary>
 internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceBudget traces, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan ErrorTimeout = TimeSpan.FromSeconds(5);
     private bool _insideFrame;
 
-    // Set by whichever comes first: the call's end, or its caller's.
+    // Set when the call completes or the caller aborts it, whichever happens first.
     private bool _isOver;
 
-    /// <summary>Answers with a failure and closes this side.</summary>
+    /// <summary>Sends an error response and closes the write side of the stream.</summary>
     public async Task RefuseAsync(RpcException failure, CancellationToken cancellationToken)
     {
         using var timer = new TimedCancellation(ErrorTimeout, time, cancellationToken);
         await stream.WriteLastAsync(RpcFrames.Error(failure.Status, failure.Message), timer.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Serves the call. A fault (a broken or silent stream) makes the switch reset the stream.</summary>
+    /// <summary>Handles the call. If the stream fails or stalls, this method throws and the switch resets the stream.</summary>
     public async Task ServeAsync(ConcurrentDictionary<string, RpcHandler> handlers, CancellationToken stopping, CancellationToken cancellationToken)
     {
         RpcException failure;
@@ -29,7 +29,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         {
             var request = await ReadRequestAsync(stopping, cancellationToken).ConfigureAwait(false);
             var handler = handlers.GetValueOrDefault(request.Method)
-                ?? throw new RpcException(RpcStatus.Unimplemented, $"The peer does not serve '{request.Method}'.");
+                ?? throw new RpcException(RpcStatus.Unimplemented, $"The peer does not implement method '{request.Method}'.");
             await RunAsync(request, handler, stopping, cancellationToken).ConfigureAwait(false);
             return;
         }
@@ -40,7 +40,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
 
         if (_insideFrame)
         {
-            throw new IOException("The answer broke off inside a frame.", failure);
+            throw new IOException("The response was aborted in the middle of a frame.", failure);
         }
 
         await RefuseAsync(failure, cancellationToken).ConfigureAwait(false);
@@ -52,7 +52,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         try
         {
             var bytes = await stream.ReadMessageAsync(options.MaxRequestBytes + RpcFrames.Overhead, timer.Token).ConfigureAwait(false)
-                ?? throw new EndOfStreamException("The caller closed the stream without a request.");
+                ?? throw new EndOfStreamException("The caller closed the stream without sending a request.");
             return RpcFrames.ParseRequest(bytes, options);
         }
         catch (MessageTooLargeException e)
@@ -65,7 +65,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         }
         catch (OperationCanceledException) when (timer.TimedOut)
         {
-            throw new RpcException(RpcStatus.DeadlineExceeded, $"The request did not arrive within {options.RequestTimeout.TotalSeconds:0} s.");
+            throw new RpcException(RpcStatus.DeadlineExceeded, $"The request was not received within {options.RequestTimeout.TotalSeconds:0} s.");
         }
     }
 
@@ -99,7 +99,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         var parent = traces.ParentOf(stream.RemotePeer, request.Traceparent);
         if (request.Traceparent.Length == 0 && parent != default && TraceContext.Rate is not null)
         {
-            // Beyond its caller's budget, and with no trace to hand on.
+            // The caller's trace budget is exhausted and there is no trace to propagate.
             return null;
         }
 
@@ -129,13 +129,13 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         }
         catch (OperationCanceledException) when (timer.Token.IsCancellationRequested)
         {
-            throw timer.TimedOut ? new RpcException(RpcStatus.DeadlineExceeded, $"'{call.Method}' did not end within {allowed.TotalMilliseconds:0} ms.")
+            throw timer.TimedOut ? new RpcException(RpcStatus.DeadlineExceeded, $"Method '{call.Method}' timed out after {allowed.TotalMilliseconds:0} ms.")
             : stopping.IsCancellationRequested ? new RpcException(RpcStatus.Unavailable, "The peer is shutting down.")
-            : new IOException("The caller is gone.");
+            : new IOException("The caller canceled the call or disconnected.");
         }
         finally
         {
-            // The watch ends with the stream, which is the switch's to close. It is only awaited where it cancels this call.
+            // The watch task ends when the switch closes the stream. Await it only if it is the one canceling this call.
             if (Interlocked.Exchange(ref _isOver, true))
             {
                 await caller.ConfigureAwait(false);
@@ -145,7 +145,10 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         }
     }
 
-    /// <summary>Runs the handler and writes what it yields. Returns the last frame if the handler ended right behind it, to go with the end.</summary>
+    /// <summary>
+    /// Runs the handler and writes the frames that it yields. If the handler completes immediately after its last frame, returns that frame so that it can be
+    /// sent with the end frame.
+    /// </summary>
     private async Task<byte[]> RunHandlerAsync(RpcHandler handler, RpcCall call, TimedCancellation timer)
     {
         var frames = Guard(call, () => handler(call, timer.Token).GetAsyncEnumerator(timer.Token));
@@ -161,7 +164,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
                     last = [];
                 }
 
-                // A handler that ignores its token must not keep the caller waiting beyond the deadline.
+                // A handler that ignores its token must not delay the caller beyond the deadline.
                 if (!await next.WaitAsync(timer.Token).ConfigureAwait(false))
                 {
                     return last;
@@ -170,7 +173,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
                 var frame = frames.Current;
                 if (frame.Length > options.MaxFrameBytes)
                 {
-                    throw new RpcException(RpcStatus.ResourceExhausted, $"The answer of '{call.Method}' has a frame over {options.MaxFrameBytes} bytes.");
+                    throw new RpcException(RpcStatus.ResourceExhausted, $"A response frame of '{call.Method}' exceeds the maximum of {options.MaxFrameBytes} bytes.");
                 }
 
                 last = RpcFrames.Payload(frame);
@@ -182,7 +185,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
         }
         catch (OperationCanceledException) when (!timer.Token.IsCancellationRequested)
         {
-            throw new RpcException(RpcStatus.Cancelled, $"'{call.Method}' was cancelled by the peer that serves it.");
+            throw new RpcException(RpcStatus.Cancelled, $"Method '{call.Method}' was canceled by the remote peer.");
         }
         finally
         {
@@ -211,8 +214,8 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
 
     private RpcException Failed(RpcCall call, Exception e)
     {
-        logger.LogError(e, "The handler of rpc method {Method} failed for {Caller}.", call.Method, call.Caller);
-        return new RpcException(RpcStatus.Internal, $"'{call.Method}' failed at the peer; its log says why.");
+        logger.LogError(e, "RPC handler for {Method} failed for caller {Caller}.", call.Method, call.Caller);
+        return new RpcException(RpcStatus.Internal, $"Method '{call.Method}' failed on the remote peer. See that peer's log for details.");
     }
 
     private void Abandon(IAsyncEnumerator<ReadOnlyMemory<byte>> frames, Task<bool> next, RpcCall call) =>
@@ -221,7 +224,7 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
             {
                 if (ended.Exception?.InnerException is { } e and not OperationCanceledException)
                 {
-                    logger.LogWarning(e, "The handler of rpc method {Method} failed after its caller was gone.", call.Method);
+                    logger.LogWarning(e, "RPC handler for {Method} failed after its call was abandoned.", call.Method);
                 }
 
                 await frames.DisposeAsync().ConfigureAwait(false);
@@ -231,8 +234,8 @@ internal sealed class InboundCall(IPeerStream stream, RpcOptions options, TraceB
             TaskScheduler.Default
         );
 
-    // The caller has nothing more to say: a reset here is its cancellation, a byte is a fault, a half-close is nothing. Read without a token: to cancel
-    // the read costs each call two exceptions.
+    // The caller sends nothing after the request. A reset means cancellation, any data is a protocol error, and a half-close is ignored. Read without a token,
+    // because canceling the read would throw two exceptions per call.
     private async Task WatchCallerAsync(TimedCancellation call)
     {
         var isGone = false;

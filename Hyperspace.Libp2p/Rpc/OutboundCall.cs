@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.Rpc.Wire;
 
 namespace Hyperspace.Libp2p.Rpc;
 
-/// <summary>One call to a peer: opens the stream, sends the request and reads frames while it is still being sent.</summary>
+/// <summary>An outbound RPC. Opens the stream, sends the request, and can read response frames while the request is still being sent.</summary>
 internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProvider time, PeerId peer, string method) : IAsyncDisposable
 {
     private const string Ok = RpcMeasurement.Ok;
@@ -13,15 +13,15 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private readonly long _startedAt = time.GetTimestamp();
     private Activity? _activity;
 
-    // A call that nobody awaits to its end is cancelled.
+    // A call that is not read to completion counts as canceled.
     private string _status = nameof(RpcStatus.Cancelled);
     private Task _sending = Task.CompletedTask;
     private CancellationToken _stopping;
     private CancellationToken _cancelled;
     private bool _ended;
 
-    /// <summary>Opens the stream and starts to send.</summary>
-    /// <exception cref="RpcException">The call cannot be made.</exception>
+    /// <summary>Opens the stream and starts sending the request.</summary>
+    /// <exception cref="RpcException">The call could not be started.</exception>
     public async Task StartAsync(ReadOnlyMemory<byte> payload, TimeSpan deadline, CancellationToken stopping, CancellationToken cancellationToken)
     {
         try
@@ -41,12 +41,12 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         cancellationToken.ThrowIfCancellationRequested();
         if (method.Length == 0 || method.Length > options.MaxMethodLength)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"A method name has 1 to {options.MaxMethodLength} characters.") { IsUnsent = true };
+            throw new RpcException(RpcStatus.InvalidArgument, $"Invalid method name: expected 1 to {options.MaxMethodLength} characters.") { IsUnsent = true };
         }
 
         if (payload.Length > options.MaxRequestBytes)
         {
-            throw new RpcException(RpcStatus.ResourceExhausted, $"A request has at most {options.MaxRequestBytes} bytes; this one has {payload.Length}.")
+            throw new RpcException(RpcStatus.ResourceExhausted, $"The request is {payload.Length} bytes; the maximum is {options.MaxRequestBytes}.")
             {
                 IsUnsent = true,
             };
@@ -54,12 +54,12 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
 
         if (deadline <= TimeSpan.Zero)
         {
-            throw new RpcException(RpcStatus.DeadlineExceeded, "The deadline had passed before the call; the peer was not asked.") { IsUnsent = true };
+            throw new RpcException(RpcStatus.DeadlineExceeded, "The deadline passed before the call started. The request was not sent.") { IsUnsent = true };
         }
 
         deadline = deadline < options.MaxDeadline ? deadline : options.MaxDeadline;
 
-        // Calls that nobody waits for keep peers in step; they are many, and no part of a trace.
+        // Background calls that synchronize peers are frequent and belong to no trace, so they get no activity.
         _activity = Activity.Current is null ? null : Libp2pTelemetry.Activities.StartActivity(method, ActivityKind.Client);
         _activity?.SetTag("rpc.system.name", Libp2pTelemetry.RpcSystem).SetTag("rpc.method", method).SetTag("hyperspace.peer.id", peer.ToString());
         _timer = new TimedCancellation(deadline, time, stopping, cancellationToken);
@@ -74,11 +74,11 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
 
         var request = RpcFrames.Request(method, payload, deadline, TraceContext.Current);
 
-        // Not awaited: a callee may refuse before it has read all, and then no longer opens its window.
+        // Not awaited, because the callee may reject the request before reading all of it and then stop opening its window.
         _sending = _stream.WriteAsync(request, _timer.Token).AsTask();
     }
 
-    /// <summary>The next frame, or null at the end.</summary>
+    /// <summary>Reads the next response frame, or returns null when the call is complete.</summary>
     /// <exception cref="RpcException">The call failed.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> NextAsync()
     {
@@ -92,7 +92,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
                     case Response.FrameOneofCase.Payload:
                         return response.Payload.Length <= options.MaxFrameBytes
                             ? response.Payload.Memory
-                            : throw new RpcException(RpcStatus.ResourceExhausted, $"The peer's answer has a frame over {options.MaxFrameBytes} bytes.");
+                            : throw new RpcException(RpcStatus.ResourceExhausted, $"A response frame from the peer exceeds the maximum of {options.MaxFrameBytes} bytes.");
                     case Response.FrameOneofCase.End:
                         (_ended, _status) = (true, Ok);
                         return null;
@@ -104,7 +104,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
                 }
             }
 
-            throw new EndOfStreamException("The peer closed the stream before the answer's end.");
+            throw new EndOfStreamException("The peer closed the stream before the response was complete.");
         }
         catch (RpcException e)
         {
@@ -119,7 +119,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
     }
 
-    /// <summary>Closes the stream after the end, resets it before: that is how the callee learns of a cancellation.</summary>
+    /// <summary>Closes the stream if the call is complete. Otherwise resets the stream, which cancels the call on the callee.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_stream is { } stream)
@@ -141,11 +141,11 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private Exception Translate(Exception e) =>
         e switch
         {
-            MessageTooLargeException => new RpcException(RpcStatus.ResourceExhausted, $"The peer's answer is too large: {e.Message}", e),
-            MessageFramingException or InvalidProtocolBufferException => new RpcException(RpcStatus.Internal, "The peer's answer is not of the protocol.", e),
-            IOException or ObjectDisposedException => new RpcException(RpcStatus.Unavailable, $"The call of '{method}' broke: {e.Message}", e),
-            _ when _cancelled.IsCancellationRequested => new OperationCanceledException($"The call of '{method}' was cancelled.", e, _cancelled),
+            MessageTooLargeException => new RpcException(RpcStatus.ResourceExhausted, $"The peer's response is too large: {e.Message}", e),
+            MessageFramingException or InvalidProtocolBufferException => new RpcException(RpcStatus.Internal, "The peer's response is not a valid RPC message.", e),
+            IOException or ObjectDisposedException => new RpcException(RpcStatus.Unavailable, $"The call to '{method}' failed: {e.Message}", e),
+            _ when _cancelled.IsCancellationRequested => new OperationCanceledException($"The call to '{method}' was canceled.", e, _cancelled),
             _ when _stopping.IsCancellationRequested => new RpcException(RpcStatus.Unavailable, "This peer is shutting down.", e),
-            _ => new RpcException(RpcStatus.DeadlineExceeded, $"'{method}' was not answered before the deadline; its outcome is unknown.", e),
+            _ => new RpcException(RpcStatus.DeadlineExceeded, $"The call to '{method}' exceeded its deadline. The outcome is unknown.", e),
         };
 }

@@ -3,12 +3,12 @@ using Hyperspace.Libp2p.Rpc.Wire;
 
 namespace Hyperspace.Libp2p.Rpc;
 
-/// <summary>The frames of the protocol as bytes; pure.</summary>
+/// <summary>Encodes and decodes RPC frames. This type does no I/O.</summary>
 internal static class RpcFrames
 {
     public const uint Version = 1;
 
-    /// <summary>What a frame may hold besides its payload: tags, lengths, the method's name and the trace.</summary>
+    /// <summary>The bytes allowed in a frame in addition to its payload, for tags, lengths, the method name and the trace context.</summary>
     public const int Overhead = 1024;
 
     private const int MaxErrorLength = 256;
@@ -34,8 +34,8 @@ internal static class RpcFrames
 
     public static byte[] End() => new Response { End = new End() }.ToLengthPrefixed();
 
-    /// <summary>Reads a request and judges everything but the method's existence.</summary>
-    /// <exception cref="RpcException">What to answer when it is not acceptable.</exception>
+    /// <summary>Parses and validates a request. Does not check that the method exists.</summary>
+    /// <exception cref="RpcException">The request is invalid. The exception holds the status to return to the caller.</exception>
     public static Request ParseRequest(byte[] bytes, RpcOptions options)
     {
         Request request;
@@ -45,32 +45,32 @@ internal static class RpcFrames
         }
         catch (InvalidProtocolBufferException)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, "The request is not a protobuf message of the protocol.");
+            throw new RpcException(RpcStatus.InvalidArgument, "Invalid RPC request: malformed protobuf message.");
         }
 
         if (request.Version != Version)
         {
-            throw new RpcException(RpcStatus.Unimplemented, $"Version {request.Version} is not served; send version {Version}.");
+            throw new RpcException(RpcStatus.Unimplemented, $"RPC version {request.Version} is not supported. Use version {Version}.");
         }
 
         if (request.Method.Length == 0 || request.Method.Length > options.MaxMethodLength)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"A method name has 1 to {options.MaxMethodLength} characters.");
+            throw new RpcException(RpcStatus.InvalidArgument, $"Invalid method name: expected 1 to {options.MaxMethodLength} characters.");
         }
 
         return request.Payload.Length <= options.MaxRequestBytes
             ? request
-            : throw new RpcException(RpcStatus.ResourceExhausted, $"A request has at most {options.MaxRequestBytes} bytes.");
+            : throw new RpcException(RpcStatus.ResourceExhausted, $"The request exceeds the maximum of {options.MaxRequestBytes} bytes.");
     }
 
-    /// <summary>The time that a request leaves, within the limit.</summary>
+    /// <summary>Returns the time allowed for a request, capped at the maximum deadline.</summary>
     public static TimeSpan DeadlineOf(Request request, RpcOptions options)
     {
         var limit = options.MaxDeadline;
         return request.DeadlineMs == 0 || request.DeadlineMs > limit.TotalMilliseconds ? limit : TimeSpan.FromMilliseconds(request.DeadlineMs);
     }
 
-    /// <summary>The failure that an error frame tells; the remote's text is cut, its number checked.</summary>
+    /// <summary>Converts an error frame to an exception. Truncates the untrusted message and maps an unknown status to Internal.</summary>
     public static RpcException ToException(Error error)
     {
         var status = Enum.IsDefined((RpcStatus)error.Status) ? (RpcStatus)error.Status : RpcStatus.Internal;

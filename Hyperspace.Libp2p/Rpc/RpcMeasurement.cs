@@ -3,18 +3,18 @@ using System.Diagnostics.Metrics;
 
 namespace Hyperspace.Libp2p.Rpc;
 
-/// <summary>How a call ended, told to its histogram and its activity.</summary>
+/// <summary>Records the result of an RPC in its histogram and activity.</summary>
 internal static class RpcMeasurement
 {
-    /// <summary>The status of a call that ended well; others are names of <see cref="RpcStatus"/>.</summary>
+    /// <summary>The status of a successful call. Failed calls use the name of their <see cref="RpcStatus"/>.</summary>
     public const string Ok = "Ok";
 
-    /// <summary>Ends a call's activity, and measures the call.</summary>
-    /// <param name="calls">The histogram.</param>
-    /// <param name="activity">The activity, if there is one.</param>
-    /// <param name="method">A method that this program knows.</param>
-    /// <param name="status">How it ended.</param>
-    /// <param name="duration">How long it took.</param>
+    /// <summary>Stops a call's activity and records the call's duration.</summary>
+    /// <param name="calls">The duration histogram.</param>
+    /// <param name="activity">The call's activity, or null.</param>
+    /// <param name="method">The method name. Must be a known method, not untrusted input.</param>
+    /// <param name="status">The call's final status.</param>
+    /// <param name="duration">The call's duration.</param>
     public static void End(Histogram<double> calls, Activity? activity, string method, string status, TimeSpan duration)
     {
         if (activity is not null)

@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Rpc;
 
-/// <summary>Limits of <see cref="RpcService"/>.</summary>
+/// <summary>Options for <see cref="RpcService"/>.</summary>
 public sealed record RpcOptions
 {
     /// <inheritdoc cref="RpcLimits.MaxRequestBytes"/>
@@ -21,7 +21,9 @@ public sealed record RpcOptions
     /// <inheritdoc cref="RpcLimits.MaxDeadline"/>
     public TimeSpan MaxDeadline { get; init; } = RpcLimits.MaxDeadline;
 
-    /// <summary>Methods whose calls begin a trace when their caller sends none; others are only traced as parts of one.</summary>
+    /// <summary>
+    /// The methods that start a new trace when the caller sends no trace context. Other methods are traced only as part of the caller's trace.
+    /// </summary>
     public IReadOnlySet<string> BeginTraces { get; init; } = new HashSet<string>();
 
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>

@@ -6,14 +6,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>
-/// Calls over <c>/hyperspace/rpc/1.0.0</c>: one stream per call. The caller writes one request and keeps its side
-/// open until it has read the end or an error; resetting the stream before that cancels the call at the callee
-/// (a mere half-close does not). The callee writes frames as its handler yields them, each waiting for the
-/// caller's window, then the end. See <c>docs/protocol.md</c>, "rpc".
+/// Implements <c>/hyperspace/rpc/1.0.0</c>, with one stream per call. The caller writes one request and keeps its side open until it reads the end frame or an
+/// error. Resetting the stream earlier cancels the call on the callee; a half-close does not. The callee writes each frame as the handler yields it, subject to
+/// the caller's window, and then writes the end frame. See <c>docs/protocol.md</c>, "rpc".
 /// </summary>
 public sealed class RpcService : IRpc, IAsyncDisposable
 {
-    /// <summary>The protocol's id.</summary>
+    /// <summary>The protocol id.</summary>
     public const string ProtocolId = "/hyperspace/rpc/1.0.0";
 
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
@@ -31,7 +30,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     private int _calls;
     private bool _stopped;
 
-    /// <summary>Offers the protocol on <paramref name="switch"/>; methods are added with <see cref="Handle"/>.</summary>
+    /// <summary>Creates the service and registers its protocol handler on <paramref name="switch"/>. Add methods with <see cref="Handle"/>.</summary>
     public RpcService(ISwitch @switch, RpcOptions? options = null, TimeProvider? time = null, ILogger<RpcService>? logger = null)
     {
         _switch = @switch;
@@ -40,11 +39,11 @@ public sealed class RpcService : IRpc, IAsyncDisposable
         _logger = logger ?? NullLogger<RpcService>.Instance;
         _traces = new TraceBudget(_time);
 
-        // The switch refuses without a word; leave it room so that the first calls above the limit still hear a status.
+        // The switch resets excess streams without a status. Set its limit higher so that the first calls over the RPC limit still receive one.
         _switch.Handle(ProtocolId, ServeAsync, _options.MaxCallsPerPeer + 32);
     }
 
-    /// <summary>Calls that are being served now.</summary>
+    /// <summary>The number of in-flight inbound calls.</summary>
     public int InboundCalls
     {
         get
@@ -57,25 +56,25 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    /// <exception cref="ArgumentException">The name is empty, too long or already served.</exception>
+    /// <exception cref="ArgumentException">The method name is empty, too long or already registered.</exception>
     public void Handle(string method, RpcHandler handler)
     {
         ArgumentException.ThrowIfNullOrEmpty(method);
         ArgumentNullException.ThrowIfNull(handler);
         if (method.Length > _options.MaxMethodLength)
         {
-            throw new ArgumentException($"A method name has at most {_options.MaxMethodLength} characters.", nameof(method));
+            throw new ArgumentException($"The method name exceeds the maximum of {_options.MaxMethodLength} characters.", nameof(method));
         }
 
         if (!_handlers.TryAdd(method, handler))
         {
-            throw new ArgumentException($"'{method}' is served already.", nameof(method));
+            throw new ArgumentException($"A handler for method '{method}' is already registered.", nameof(method));
         }
     }
 
     /// <inheritdoc/>
-    /// <exception cref="RpcException">The call failed; <see cref="RpcException.Status"/> says how.</exception>
-    /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was cancelled.</exception>
+    /// <exception cref="RpcException">The call failed. <see cref="RpcException.Status"/> identifies the cause.</exception>
+    /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
         PeerId peer,
         string method,
@@ -96,8 +95,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     }
 
     /// <summary>
-    /// Cancels all calls, in both directions, and waits a little for handlers to end. Later calls are answered with
-    /// <see cref="RpcStatus.Unavailable"/>.
+    /// Cancels all inbound and outbound calls and waits briefly for handlers to finish. Later calls fail with <see cref="RpcStatus.Unavailable"/>.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -122,7 +120,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            _logger.LogWarning("{Calls} rpc handlers did not end within {Timeout} of their cancellation.", InboundCalls, DrainTimeout);
+            _logger.LogWarning("{Calls} RPC handlers did not finish within {Timeout} after cancellation.", InboundCalls, DrainTimeout);
         }
     }
 
@@ -158,7 +156,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
 
             if (_calls >= _options.MaxCalls || ofPeer >= _options.MaxCallsPerPeer)
             {
-                return new RpcException(RpcStatus.ResourceExhausted, "Too many calls at once; try again when some have ended.");
+                return new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent calls. Retry after some calls have completed.");
             }
 
             _calls++;

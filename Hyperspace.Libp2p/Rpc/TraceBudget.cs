@@ -3,22 +3,22 @@ using System.Diagnostics;
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>
-/// Decides whose calls may be recorded by this peer's tracing. A caller that sets the sampled flag, or sends no trace, would otherwise decide what is
-/// stored and exported here: each has so many recorded calls a minute, and all together so many. A call beyond that keeps its trace id, unsampled, so
-/// that nothing below it is recorded either, unless the sampler was told to record everything.
+/// Limits the number of inbound calls that are traced per minute, per caller and in total. Without a limit, a caller that sets the sampled flag or sends no
+/// trace context would control how much trace data this peer stores and exports. A call over the limit keeps its trace id but is marked unsampled, so its child
+/// activities are not recorded unless the sampler records everything.
 /// </summary>
 internal sealed class TraceBudget(TimeProvider time)
 {
     private const int MaxCallers = 1024;
     private readonly Lock _gate = new();
 
-    // Apart: a busy caller records few of its calls, and the others must not use up the room for those.
+    // Calls with and without a trace context have separate budgets, so that a busy caller's many untraced calls cannot crowd out its few traced calls.
     private readonly RequestRates<(PeerId Caller, bool IsTraced)> _callers = new(RpcLimits.TracesPerMinuteAndPeer, MaxCallers);
     private readonly RequestRates<bool> _all = new(RpcLimits.TracesPerMinute, 1);
 
-    /// <summary>The parent of a call's activity; default: it begins a trace.</summary>
-    /// <param name="caller">Who calls.</param>
-    /// <param name="traceparent">What it sent, which may be anything.</param>
+    /// <summary>Returns the parent context for a call's activity, or the default value to start a new trace.</summary>
+    /// <param name="caller">The calling peer.</param>
+    /// <param name="traceparent">The <c>traceparent</c> value from the request, which is untrusted.</param>
     public ActivityContext ParentOf(PeerId caller, string traceparent)
     {
         var isTraced = ActivityContext.TryParse(traceparent, null, isRemote: true, out var parent);

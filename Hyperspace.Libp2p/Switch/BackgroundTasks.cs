@@ -2,14 +2,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>Tasks that nobody awaits until shutdown; a fault is logged.</summary>
+/// <summary>Tracks background tasks that are awaited only at shutdown, and logs their faults.</summary>
 internal sealed class BackgroundTasks(ILogger logger)
 {
     private readonly Lock _gate = new();
     private readonly HashSet<Task> _running = [];
     private bool _closed;
 
-    /// <summary>Starts work on the thread pool, which is no part of what its starter does (its trace, say); ignored after <see cref="DrainAsync"/>.</summary>
+    /// <summary>
+    /// Runs work on the thread pool without the caller's execution context, such as its trace. Has no effect after <see cref="DrainAsync"/> is called.
+    /// </summary>
     public void Run(Func<Task> work)
     {
         lock (_gate)
@@ -25,7 +27,7 @@ internal sealed class BackgroundTasks(ILogger logger)
         }
     }
 
-    /// <summary>Takes no more work and waits for what runs.</summary>
+    /// <summary>Stops accepting work and waits for the running tasks.</summary>
     public Task DrainAsync()
     {
         lock (_gate)

@@ -2,9 +2,9 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>A live connection, for diagnosis.</summary>
-/// <param name="Peer">Who is at the other end.</param>
-/// <param name="RemoteAddress">Where that is, as this end sees it.</param>
-/// <param name="Inbound">True when the remote dialed.</param>
-/// <param name="Streams">Streams that are open, half-open or lingering.</param>
+/// <summary>Diagnostic information about an open connection.</summary>
+/// <param name="Peer">The remote peer.</param>
+/// <param name="RemoteAddress">The remote address, as observed by this peer.</param>
+/// <param name="Inbound">Whether the remote peer dialed the connection.</param>
+/// <param name="Streams">The number of open, half-open or lingering streams.</param>
 public sealed record ConnectionInfo(PeerId Peer, Multiaddr RemoteAddress, bool Inbound, int Streams);

@@ -5,9 +5,9 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// The live connections, several per peer when two peers dialed each other. Each time that a peer becomes connected
-/// starts a new epoch, so that observers hear of every going and coming even when they follow each other closely.
-/// A peer that only a limited connection leads to does not count as connected: what runs above cannot be used there.
+/// The open connections by peer. A peer can have several, for example after both sides dial simultaneously. Each time a peer becomes connected it gets a new
+/// epoch, so observers see every disconnect and reconnect, even in quick succession. A peer with only limited connections does not count as connected, because
+/// most protocols cannot run over them.
 /// </summary>
 internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPerIp)
 {
@@ -18,10 +18,12 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
     private int _count;
     private long _lastEpoch;
 
-    // Null when a peer has come or gone since it was made.
+    // A cached set, reset to null whenever a connection is added or removed.
     private ReadOnlySet<PeerId>? _connected;
 
-    /// <summary>Peers with a live connection that is not limited. A set, which is made once for each change: callers look single peers up in it.</summary>
+    /// <summary>
+    /// The peers with an open connection that is not limited. The result is a set, rebuilt only after a change, because callers use it for membership tests.
+    /// </summary>
     public IReadOnlyCollection<PeerId> Peers
     {
         get
@@ -33,7 +35,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>All live connections.</summary>
+    /// <summary>All open connections.</summary>
     public IReadOnlyCollection<PeerConnection> All
     {
         get
@@ -45,7 +47,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>False when another inbound connection from there would be one too many; saves the upgrade.</summary>
+    /// <summary>Returns false if another inbound connection from the IP group would exceed a limit, so that the caller can skip the upgrade.</summary>
     public bool HasRoomFor(IPAddress? group)
     {
         lock (_gate)
@@ -54,9 +56,9 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>Adds a connection; false when a limit is reached.</summary>
+    /// <summary>Adds a connection. Returns false if a limit is reached.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="group">The IP group that it counts for when it is inbound, if any.</param>
+    /// <param name="group">The IP group that an inbound connection counts toward, or null.</param>
     public bool TryAdd(PeerConnection connection, IPAddress? group)
     {
         lock (_gate)
@@ -90,7 +92,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>Removes a connection that ended.</summary>
+    /// <summary>Removes a closed connection.</summary>
     public void Remove(PeerConnection connection)
     {
         lock (_gate)
@@ -116,12 +118,14 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>The best connection to a peer; a limited one only when asked for, and when there is no other.</summary>
+    /// <summary>
+    /// Returns the best connection to a peer, or null. A limited connection is returned only if it is allowed and no other connection exists.
+    /// </summary>
     public PeerConnection? Pick(PeerId peer, bool orLimited = false) => Pick(peer, c => !c.Limited) ?? (orLimited ? Pick(peer, _ => true) : null);
 
     /// <summary>
-    /// Of the fitting connections to a peer that take streams the oldest or, while any of them owes an answer, the one that was heard last:
-    /// the others may be dead.
+    /// Returns the oldest usable connection to a peer that matches the filter. While a liveness probe is pending, prefers the connection that received data
+    /// most recently, because the rest may be dead.
     /// </summary>
     public PeerConnection? Pick(PeerId peer, Predicate<PeerConnection> fits)
     {
@@ -147,7 +151,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>A usable connection that this peer dialed to that address.</summary>
+    /// <summary>Returns a usable outbound connection to an address, or null.</summary>
     public PeerConnection? DialedTo(Multiaddr address)
     {
         lock (_gate)
@@ -156,7 +160,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>The connections to a peer.</summary>
+    /// <summary>Returns the connections to a peer.</summary>
     public IReadOnlyList<PeerConnection> Of(PeerId peer)
     {
         lock (_gate)
@@ -165,7 +169,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>True while there is any connection to the peer, limited or not.</summary>
+    /// <summary>Returns whether there is any connection to the peer, including a limited connection.</summary>
     public bool Contains(PeerId peer)
     {
         lock (_gate)
@@ -174,7 +178,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
         }
     }
 
-    /// <summary>The peer's epoch, 0 when it is not connected.</summary>
+    /// <summary>Returns the peer's connection epoch, or 0 if it is not connected.</summary>
     public long EpochOf(PeerId peer)
     {
         lock (_gate)
@@ -185,7 +189,7 @@ internal sealed class ConnectionTable(int max, int maxPerPeer, int maxInboundPer
 
     private sealed class Entry
     {
-        /// <summary>0 while all connections are limited.</summary>
+        /// <summary>The connection epoch, or 0 while all connections are limited.</summary>
         public long Epoch { get; set; }
 
         public List<PeerConnection> Connections { get; } = [];

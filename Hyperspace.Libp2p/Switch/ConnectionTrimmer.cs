@@ -1,21 +1,21 @@
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>A connection as the trimmer judges it.</summary>
+/// <summary>The properties of a connection that the trimmer uses to rank it.</summary>
 /// <param name="Item">The connection.</param>
-/// <param name="Value">The sum of its peer's tags.</param>
-/// <param name="Protected">True when somebody needs its peer.</param>
-/// <param name="Limited">True when a relay bounds it.</param>
-/// <param name="Streams">Open streams.</param>
-/// <param name="Age">How long it has been up.</param>
-/// <param name="Idle">How long no stream was opened on it.</param>
+/// <param name="Value">The sum of the peer's tag values.</param>
+/// <param name="Protected">Whether the peer has a protection tag.</param>
+/// <param name="Limited">Whether the connection is limited by a relay.</param>
+/// <param name="Streams">The number of open streams.</param>
+/// <param name="Age">The time since the connection was established.</param>
+/// <param name="Idle">The time since a stream was last opened on the connection.</param>
 internal readonly record struct TrimCandidate<T>(T Item, int Value, bool Protected, bool Limited, int Streams, TimeSpan Age, TimeSpan Idle);
 
-/// <summary>Decides which connections to close when there are too many.</summary>
+/// <summary>Selects the connections to close when there are too many.</summary>
 internal static class ConnectionTrimmer
 {
     /// <summary>
-    /// Nothing up to the high mark; above it as many as lead down to the low one, as far as there are connections that nobody protects
-    /// and that are past their grace. Limited ones go first, then those of the least value, with the fewest streams, idle the longest.
+    /// Returns the connections to close to reach the low watermark, or none if the count does not exceed the high watermark. Skips protected connections and
+    /// those in their grace period. Limited connections are closed first, then those with the lowest tag value, the fewest streams and the longest idle time.
     /// </summary>
     public static IReadOnlyList<T> Choose<T>(IReadOnlyCollection<TrimCandidate<T>> connections, int high, int low, TimeSpan grace) =>
         connections.Count <= high

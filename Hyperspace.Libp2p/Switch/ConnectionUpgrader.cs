@@ -5,17 +5,17 @@ using Hyperspace.Libp2p.Yamux;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>Turns a transport's connection into a secured, multiplexed one: multistream-select, Noise, Yamux.</summary>
+/// <summary>Upgrades a raw transport connection to a secured, multiplexed connection using multistream-select, Noise and Yamux.</summary>
 internal sealed class ConnectionUpgrader(SwitchOptions options)
 {
     private static readonly string[] Muxers = [YamuxSession.Protocol];
 
-    /// <summary>Upgrades within the time-out; the connection is closed when that fails.</summary>
-    /// <param name="raw">What a transport brought.</param>
-    /// <param name="inbound">True when the remote dialed.</param>
-    /// <param name="expected">Who should answer, if known.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="IOException">The remote broke a protocol, is another peer than expected, is this peer itself, or is too slow.</exception>
+    /// <summary>Upgrades a connection within the upgrade timeout. The connection is closed if the upgrade fails.</summary>
+    /// <param name="raw">The raw transport connection.</param>
+    /// <param name="inbound">Whether the remote peer dialed the connection.</param>
+    /// <param name="expected">The expected id of the remote peer, or null if unknown.</param>
+    /// <param name="cancellationToken">Cancels the upgrade.</param>
+    /// <exception cref="IOException">The remote peer violated a protocol, has an unexpected id, is this peer, or timed out.</exception>
     public async Task<Upgraded> UpgradeAsync(RawConnection raw, bool inbound, PeerId? expected, CancellationToken cancellationToken)
     {
         using var limit = new TimedCancellation(options.UpgradeTimeout, options.TimeProvider, cancellationToken);
@@ -34,7 +34,7 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
             await stream.DisposeAsync().ConfigureAwait(false);
             if (e is OperationCanceledException && limit.TimedOut)
             {
-                throw new DialTimeoutException($"The upgrade with {raw.RemoteAddress} took longer than {options.UpgradeTimeout.TotalSeconds} s.", e);
+                throw new DialTimeoutException($"The connection upgrade with {raw.RemoteAddress} timed out after {options.UpgradeTimeout.TotalSeconds} s.", e);
             }
 
             throw;
@@ -54,7 +54,7 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
             secure = new SecureChannel(clear, session);
             if (session.RemotePeer == options.KeyPair.PeerId)
             {
-                throw new IOException($"{raw.RemoteAddress} is this peer itself.");
+                throw new IOException($"Cannot connect to self: {raw.RemoteAddress} is this peer.");
             }
 
             if (session.Muxer is null)

@@ -3,8 +3,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// When an address of a peer that failed may be tried again: after a time that doubles with each failure, up to a cap, drawn
-/// between half and the whole of it so that many peers do not come back at once. Bounded: the oldest failure is forgotten first.
+/// Tracks the dial backoff for each peer and address. The delay doubles with each failure, up to a maximum. Jitter scales each delay to between 50% and 100% so
+/// that many peers do not retry simultaneously. At capacity, the oldest failure is evicted.
 /// </summary>
 internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, TimeProvider time, Func<double> random)
 {
@@ -23,7 +23,7 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
         }
     }
 
-    /// <summary>How long to wait yet before the address is tried again; zero when it may be.</summary>
+    /// <summary>Returns the time until the address may be dialed again, or zero if it may be dialed now.</summary>
     public TimeSpan WaitFor(PeerId peer, Multiaddr address)
     {
         lock (_gate)
@@ -38,7 +38,7 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
         }
     }
 
-    /// <summary>The address failed.</summary>
+    /// <summary>Records a failed dial.</summary>
     public void Failed(PeerId peer, Multiaddr address)
     {
         lock (_gate)
@@ -60,7 +60,7 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
         }
     }
 
-    /// <summary>The peer is there: none of its addresses has to wait.</summary>
+    /// <summary>Clears the backoff for all of a peer's addresses after a successful connection.</summary>
     public void Succeeded(PeerId peer)
     {
         lock (_gate)
@@ -79,7 +79,7 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
         }
     }
 
-    /// <summary>What failed over another network says nothing of this one: no address has to wait.</summary>
+    /// <summary>Clears all backoffs. Used after a network change, which makes earlier failures irrelevant.</summary>
     public void Clear()
     {
         lock (_gate)
@@ -89,7 +89,7 @@ internal sealed class DialBackoff(TimeSpan first, TimeSpan cap, int maxEntries, 
         }
     }
 
-    /// <summary>The wait after so many failures; <paramref name="draw"/> lies in [0, 1).</summary>
+    /// <summary>Returns the delay after a number of failures. <paramref name="draw"/> is a random value in [0, 1).</summary>
     internal TimeSpan WaitAfter(int failures, double draw)
     {
         var whole = Math.Min(cap.TotalSeconds, first.TotalSeconds * Math.Pow(2, Math.Min(failures - 1, 40)));

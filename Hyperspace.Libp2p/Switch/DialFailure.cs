@@ -4,36 +4,36 @@ using Hyperspace.Libp2p.Noise;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>Why a dial failed, as far as somebody can do something about it.</summary>
+/// <summary>The cause of a failed dial, grouped by the action needed to fix it.</summary>
 public enum DialProblem
 {
-    /// <summary>None of the others: no route, a transport that there is not, too many dials at once.</summary>
+    /// <summary>Any other cause, such as no route, an unsupported transport or too many concurrent dials.</summary>
     Other,
 
-    /// <summary>The machine is there, and no program listens on the port.</summary>
+    /// <summary>The host is reachable, but nothing is listening on the port.</summary>
     NobodyListens,
 
-    /// <summary>No answer in time: a firewall, or no such machine.</summary>
+    /// <summary>The dial timed out, for example because of a firewall or because the host does not exist.</summary>
     NoAnswer,
 
-    /// <summary>The host name has no address.</summary>
+    /// <summary>The host name could not be resolved.</summary>
     UnknownName,
 
-    /// <summary>Something answered that does not speak libp2p with Noise and Yamux.</summary>
+    /// <summary>The remote endpoint does not support libp2p with Noise and Yamux.</summary>
     NoLibp2p,
 
-    /// <summary>Another peer answered than the address names.</summary>
+    /// <summary>The remote peer's id does not match the id in the address.</summary>
     AnotherPeer,
 }
 
-/// <summary>The last failed dial of an address.</summary>
-/// <param name="Problem">Why.</param>
-/// <param name="Reason">The same in a sentence.</param>
-/// <param name="At">When.</param>
-/// <param name="Answered">Who answered, when it was another peer.</param>
+/// <summary>The latest failed dial to an address.</summary>
+/// <param name="Problem">The cause of the failure.</param>
+/// <param name="Reason">The error message.</param>
+/// <param name="At">The time of the failure.</param>
+/// <param name="Answered">The remote peer's id if it did not match the expected id, otherwise null.</param>
 public sealed record DialFailure(DialProblem Problem, string Reason, DateTimeOffset At, PeerId? Answered = null)
 {
-    /// <summary>What an exception of a dial says.</summary>
+    /// <summary>Classifies the exception from a failed dial.</summary>
     public static DialFailure Of(IOException failure, DateTimeOffset at)
     {
         ArgumentNullException.ThrowIfNull(failure);
@@ -63,16 +63,18 @@ public sealed record DialFailure(DialProblem Problem, string Reason, DateTimeOff
         };
 }
 
-/// <summary>Nobody answered a dial in time.</summary>
+/// <summary>Thrown when a dial times out.</summary>
 internal sealed class DialTimeoutException(string message, Exception? inner = null) : IOException(message, inner);
 
-/// <summary>The last failure of each address that does not work now; bounded, the oldest is forgotten first. Safe for concurrent use.</summary>
+/// <summary>
+/// Stores the latest failure of each address that is currently failing. At capacity, the oldest failure is evicted. This type is thread-safe.
+/// </summary>
 internal sealed class DialFailures(int max, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<Multiaddr, DialFailure> _last = [];
 
-    /// <summary>The address failed.</summary>
+    /// <summary>Records a failed dial.</summary>
     public void Failed(Multiaddr address, IOException failure)
     {
         lock (_gate)
@@ -86,7 +88,7 @@ internal sealed class DialFailures(int max, TimeProvider time)
         }
     }
 
-    /// <summary>The address works.</summary>
+    /// <summary>Clears the failure for an address after a successful dial.</summary>
     public void Succeeded(Multiaddr address)
     {
         lock (_gate)
@@ -95,7 +97,7 @@ internal sealed class DialFailures(int max, TimeProvider time)
         }
     }
 
-    /// <summary>How the last dial of an address failed; null when it did not, or is forgotten.</summary>
+    /// <summary>Returns the latest dial failure for an address, or null if the dial succeeded or the entry was evicted.</summary>
     public DialFailure? Find(Multiaddr address)
     {
         lock (_gate)

@@ -2,10 +2,10 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>Which of a peer's addresses are tried first.</summary>
+/// <summary>Ranks a peer's addresses for dialing.</summary>
 internal static class DialOrder
 {
-    /// <summary>TCP, then WebSocket, then through relays; in the given order (most recently seen first) among equals.</summary>
+    /// <summary>Sorts addresses: TCP first, then WebSocket, then relay. Addresses of equal rank keep their order (most recently seen first).</summary>
     public static IEnumerable<Multiaddr> Of(IEnumerable<Multiaddr> addresses) => addresses.OrderBy(Rank);
 
     private static int Rank(Multiaddr address) =>

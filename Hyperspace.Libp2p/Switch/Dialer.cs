@@ -3,30 +3,32 @@ using Hyperspace.Libp2p.Transports;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>Makes outbound connections: so many at once, each address within its time, a peer's addresses in a race, failed ones after a while only.</summary>
-/// <param name="options">The limits.</param>
-/// <param name="transportFor">Who can dial an address, if anybody.</param>
-/// <param name="upgrader">Secures what was dialed.</param>
-/// <param name="stopped">Cancelled when the switch shuts down.</param>
+/// <summary>
+/// Creates outbound connections, with a concurrency limit and a timeout per address. Races a peer's addresses and applies backoff to those that failed.
+/// </summary>
+/// <param name="options">The switch options.</param>
+/// <param name="transportFor">Returns the transport that can dial an address, or null.</param>
+/// <param name="upgrader">Upgrades dialed connections.</param>
+/// <param name="stopped">A token that is canceled when the switch shuts down.</param>
 internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?> transportFor, ConnectionUpgrader upgrader, CancellationToken stopped)
     : IDisposable
 {
     private readonly SemaphoreSlim _slots = new(options.MaxDials);
 
-    /// <summary>Which addresses failed lately; whoever takes a connection in says that its peer is there.</summary>
+    /// <summary>The backoff state of recently failed addresses. The switch clears a peer's backoff when it adds a connection to that peer.</summary>
     public DialBackoff Backoff { get; } =
         new(options.DialBackoff, options.MaxDialBackoff, options.MaxKnownPeers, options.TimeProvider, Random.Shared.NextDouble);
 
-    /// <summary>How addresses failed that do not work now.</summary>
+    /// <summary>The latest failure of each address that is currently failing.</summary>
     public DialFailures Failures { get; } = new(options.MaxDialFailures, options.TimeProvider);
 
-    /// <summary>Dials one address now, whether it failed lately or not.</summary>
-    /// <exception cref="IOException">No connection, or another peer answered.</exception>
+    /// <summary>Dials one address immediately, ignoring any backoff.</summary>
+    /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
     public async Task<Upgraded> DialAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {
         if (!await _slots.WaitAsync(options.ConnectTimeout, cancellationToken).ConfigureAwait(false))
         {
-            throw new IOException($"{options.MaxDials} dials are under way already; {address} was not dialed.");
+            throw new IOException($"Cannot dial {address}: the maximum of {options.MaxDials} concurrent dials was reached.");
         }
 
         try
@@ -51,8 +53,8 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         }
     }
 
-    /// <summary>Dials the addresses of a peer that need not wait after a failure.</summary>
-    /// <exception cref="IOException">None of them led to the peer.</exception>
+    /// <summary>Dials a peer's addresses, skipping any in backoff, and returns the first successful connection.</summary>
+    /// <exception cref="IOException">No dial to the peer succeeded.</exception>
     public async Task<Upgraded> DialAnyAsync(PeerId peer, IEnumerable<Multiaddr> addresses)
     {
         var known = DialOrder.Of(addresses.Where(a => transportFor(a) is not null)).ToArray();
@@ -61,8 +63,8 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         {
             throw new IOException(
                 known.Length == 0
-                    ? $"No address of {peer} is known that can be dialed; dial one first."
-                    : $"{peer} could not be reached a moment ago; the next try is due in {known.Min(a => Backoff.WaitFor(peer, a)).TotalSeconds:0.#} s."
+                    ? $"No dialable address is known for {peer}. Dial the peer by address first."
+                    : $"A recent dial to {peer} failed. The next attempt is allowed in {known.Min(a => Backoff.WaitFor(peer, a)).TotalSeconds:0.#} s."
             );
         }
 
@@ -80,11 +82,11 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         }
         catch (IOException e)
         {
-            throw new IOException($"{peer} cannot be reached: {e.Message}", e);
+            throw new IOException($"Failed to dial {peer}: {e.Message}", e);
         }
     }
 
-    /// <summary>Closes a connection that nobody wants.</summary>
+    /// <summary>Closes a connection that is not needed.</summary>
     public static void Discard(Upgraded upgraded)
     {
         upgraded.Transport.Dispose();
@@ -116,7 +118,7 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
     {
         var transport = transportFor(address)
             ?? throw new IOException(
-                $"'{address}' cannot be dialed: only /ip4, /ip6 and /dns addresses with /tcp can, and with /ws, /wss or /tls/ws behind it."
+                $"Cannot dial '{address}': unsupported transport. Use an /ip4, /ip6 or /dns address with /tcp, optionally followed by /ws, /wss or /tls/ws."
             );
         using var limit = new TimedCancellation(options.ConnectTimeout, options.TimeProvider, cancellationToken);
         RawConnection raw;
@@ -126,7 +128,7 @@ internal sealed class Dialer(SwitchOptions options, Func<Multiaddr, ITransport?>
         }
         catch (OperationCanceledException) when (limit.TimedOut && !cancellationToken.IsCancellationRequested)
         {
-            throw new DialTimeoutException($"No connection to {address} within {options.ConnectTimeout.TotalSeconds} s.");
+            throw new DialTimeoutException($"The connection to {address} timed out after {options.ConnectTimeout.TotalSeconds} s.");
         }
 
         return await upgrader.UpgradeAsync(raw, inbound: false, expected, cancellationToken).ConfigureAwait(false);

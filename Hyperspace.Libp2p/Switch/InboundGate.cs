@@ -2,14 +2,14 @@ using System.Net;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>How many inbound connections may come and be upgraded.</summary>
-/// <param name="PerSecond">On average; bursts of twice as many.</param>
-/// <param name="AtOnce">That are being upgraded.</param>
+/// <summary>The rate and concurrency limits for inbound connection upgrades.</summary>
+/// <param name="PerSecond">The maximum average number of upgrades per second. The burst size is twice this value.</param>
+/// <param name="AtOnce">The maximum number of concurrent upgrades.</param>
 internal readonly record struct InboundLimits(int PerSecond, int AtOnce);
 
 /// <summary>
-/// Decides which inbound connections are upgraded: a token bucket for their rate and a bound on how many at once, for everybody together
-/// and for each IP group. What one address does beyond its own share takes nothing from the others'.
+/// Limits the rate and concurrency of inbound connection upgrades, in total and per IP group. Connections rejected by their group's limit do not consume the
+/// shared capacity.
 /// </summary>
 internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimeProvider time)
 {
@@ -19,7 +19,7 @@ internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimePr
     private readonly Bucket _all = new(all, time);
     private readonly Dictionary<IPAddress, Bucket> _byIp = [];
 
-    /// <summary>IP groups that count for something now.</summary>
+    /// <summary>The number of tracked IP groups.</summary>
     public int Tracked
     {
         get
@@ -31,7 +31,10 @@ internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimePr
         }
     }
 
-    /// <summary>True when a connection from there may be upgraded; call <see cref="Leave"/> afterwards. Without a group only the common limits count.</summary>
+    /// <summary>
+    /// Returns whether a connection from the IP group may be upgraded. If so, call <see cref="Leave"/> after the upgrade. If the group is null, only the total
+    /// limits apply.
+    /// </summary>
     public bool TryEnter(IPAddress? group)
     {
         lock (_gate)
@@ -59,7 +62,7 @@ internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimePr
         }
     }
 
-    /// <summary>The upgrade ended.</summary>
+    /// <summary>Releases the slot of a finished upgrade.</summary>
     public void Leave(IPAddress? group)
     {
         lock (_gate)
@@ -72,7 +75,7 @@ internal sealed class InboundGate(InboundLimits all, InboundLimits perIp, TimePr
         }
     }
 
-    /// <summary>Forgets those that are as good as new; the common rate bounds how many others there can be.</summary>
+    /// <summary>Evicts idle, fully refilled buckets. The total rate limit bounds the number of remaining buckets.</summary>
     private void Sweep()
     {
         if (_byIp.Count >= SweepAt)

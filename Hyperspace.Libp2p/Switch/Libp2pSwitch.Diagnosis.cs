@@ -6,10 +6,10 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>What helps to find out why peers do not see each other.</content>
 public sealed partial class Libp2pSwitch
 {
-    // Some implementations number their records by nanoseconds, others by one.
+    // Some implementations use nanoseconds as the record sequence number, and some use a counter.
     private const ulong MaxUnixMilliseconds = 253_402_300_799_999;
 
-    /// <summary>How the last dial of an address failed, with or without <c>/p2p</c>; null when it did not, or that is forgotten.</summary>
+    /// <summary>Returns the latest dial failure for an address (with or without <c>/p2p</c>), or null if the dial succeeded or the entry was evicted.</summary>
     public DialFailure? LastFailureOf(Multiaddr address)
     {
         ArgumentNullException.ThrowIfNull(address);
@@ -17,8 +17,8 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>
-    /// How far the clocks of connected peers are ahead of this machine's, by peer. Peers that run the same program number the record that they sign
-    /// with each Identify by their clock; others are left out.
+    /// Returns how far each connected peer's clock is ahead of the local clock. Includes only peers that run the same program, because they use their clock as
+    /// the sequence number of the signed peer record in Identify.
     /// </summary>
     public IReadOnlyDictionary<PeerId, TimeSpan> ClockDifferences()
     {
@@ -44,7 +44,7 @@ public sealed partial class Libp2pSwitch
     }
 }
 
-/// <summary>What the clock of a remote showed at a moment.</summary>
-/// <param name="Shown">What it showed.</param>
-/// <param name="At">A timestamp of this machine, which runs on when its clock is set.</param>
+/// <summary>A reading of a remote peer's clock.</summary>
+/// <param name="Shown">The time on the remote clock.</param>
+/// <param name="At">The local monotonic timestamp of the reading, which is unaffected by changes to the system clock.</param>
 internal sealed record RemoteClock(DateTimeOffset Shown, long At);

@@ -16,10 +16,10 @@ public sealed partial class Libp2pSwitch
         var target = address.WithoutPeer();
         if (expected == LocalPeer)
         {
-            throw new IOException($"{address} is this peer itself.");
+            throw new IOException($"Cannot dial self: {address} is this peer.");
         }
 
-        // A limited connection is no reason not to dial a direct one.
+        // An existing limited connection does not prevent dialing a direct connection.
         if (
             (expected is null ? _connections.DialedTo(target) : _connections.Pick(expected, orLimited: target.IsRelayed)) is { } existing
             && await AnswersAsync(existing, cancellationToken).ConfigureAwait(false)
@@ -32,7 +32,7 @@ public sealed partial class Libp2pSwitch
         return connection.RemotePeer;
     }
 
-    /// <summary>A connection to a peer over the addresses that are known of it; no relayed ones when a relayed connection is there already.</summary>
+    /// <summary>Connects to a peer using its known addresses. Relay addresses are skipped if a relayed connection already exists.</summary>
     private Task<PeerConnection> ReachAsync(PeerId peer, CancellationToken cancellationToken) =>
         ShareDialAsync(peer.ToString(), () => ConnectAsync(peer), cancellationToken);
 
@@ -47,7 +47,7 @@ public sealed partial class Libp2pSwitch
         var addresses = (_store.Find(peer)?.Addresses ?? []).Where(a => !relayed || !a.IsRelayed).ToArray();
         if (relayed && addresses.Length == 0)
         {
-            throw new IOException($"Only a relay leads to {peer}.");
+            throw new IOException($"Peer {peer} is reachable only through a relay.");
         }
 
         try
@@ -56,7 +56,7 @@ public sealed partial class Libp2pSwitch
         }
         catch (IOException e)
         {
-            // The peer may have dialed at the same time.
+            // The peer may have dialed this peer at the same time.
             if (_connections.Pick(peer) is { } theirs)
             {
                 return theirs;
@@ -78,7 +78,7 @@ public sealed partial class Libp2pSwitch
 
     private ITransport? TransportFor(Multiaddr address) => Array.Find(_transports, t => t.CanDial(address));
 
-    /// <summary>Callers that want the same dial share it; one that gives up does not end it for the others.</summary>
+    /// <summary>Deduplicates concurrent dials with the same key. Cancellation by one caller does not cancel the shared dial.</summary>
     private async Task<PeerConnection> ShareDialAsync(string key, Func<Task<PeerConnection>> dial, CancellationToken cancellationToken)
     {
         Task<PeerConnection>? shared;
@@ -86,7 +86,7 @@ public sealed partial class Libp2pSwitch
         {
             ObjectDisposedException.ThrowIf(_disposed != 0, this);
 
-            // One that has ended says how things were: what it brought may be gone by now.
+            // Do not reuse a completed dial, because its connection may have closed since.
             if (!_dials.TryGetValue(key, out shared) || shared.IsCompleted)
             {
                 shared = Task.Run(dial, CancellationToken.None);

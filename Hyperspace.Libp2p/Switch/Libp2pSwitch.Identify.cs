@@ -8,7 +8,9 @@ public sealed partial class Libp2pSwitch
     private bool _pushWanted;
     private bool _pushing;
 
-    /// <summary>A connection's peer told who it is, limited or not; called in the middle of reading, must only start work.</summary>
+    /// <summary>
+    /// Raised when an Identify message arrives on any connection, including a limited connection. Handlers run on the read path and must not block.
+    /// </summary>
     internal event Action<PeerConnection, IdentifyMessage>? ConnectionIdentified;
 
     private async Task IdentifyAsync(PeerConnection connection)
@@ -17,7 +19,7 @@ public sealed partial class Libp2pSwitch
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, connection.ClosedToken);
         if (!await _identify.IdentifyAsync(connection, either.Token).ConfigureAwait(false) && !connection.ClosedToken.IsCancellationRequested)
         {
-            // Others must not wait for ever: the peer is there, whatever it speaks.
+            // Report the peer even though Identify failed, so that observers do not wait forever.
             _observers.Identified(_store.Remember(connection.RemotePeer), connection.Limited ? 0 : _connections.EpochOf(connection.RemotePeer), changed: false);
         }
     }
@@ -30,7 +32,7 @@ public sealed partial class Libp2pSwitch
         ConnectionIdentified?.Invoke(connection, message);
     }
 
-    /// <summary>Tells every connected peer how this peer is now; changes while it runs lead to one more round.</summary>
+    /// <summary>Sends an Identify push to every connected peer. Changes during a push trigger one more round.</summary>
     private void PushIdentify()
     {
         lock (_gate)

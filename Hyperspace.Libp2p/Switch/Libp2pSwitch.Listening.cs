@@ -26,8 +26,8 @@ public sealed partial class Libp2pSwitch
         }
     }
 
-    /// <summary>Starts to listen.</summary>
-    /// <exception cref="IOException">An address cannot be listened on; nothing listens then.</exception>
+    /// <summary>Starts listening on the configured addresses.</summary>
+    /// <exception cref="IOException">An address could not be bound. No listener is left open.</exception>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -54,8 +54,8 @@ public sealed partial class Libp2pSwitch
         await AddAsync(listeners).ConfigureAwait(false);
     }
 
-    /// <summary>Listens at one more address from now on, and tells the connected peers. Dispose what it returns to stop again.</summary>
-    /// <exception cref="IOException">The address cannot be listened on.</exception>
+    /// <summary>Starts listening on an additional address and notifies connected peers. Dispose the result to stop listening.</summary>
+    /// <exception cref="IOException">The address could not be bound.</exception>
     internal async Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);
@@ -64,10 +64,7 @@ public sealed partial class Libp2pSwitch
         return listener;
     }
 
-    /// <summary>
-    /// Says which addresses others are told besides those that are listened on (in place of the earlier ones), and tells the connected
-    /// peers when that is new.
-    /// </summary>
+    /// <summary>Replaces the addresses that are announced in addition to the listen addresses. Notifies connected peers if they changed.</summary>
     internal void Announce(IEnumerable<Multiaddr> addresses)
     {
         Multiaddr[] next = [.. addresses.Select(a => a.WithoutPeer()).Distinct()];
@@ -84,12 +81,12 @@ public sealed partial class Libp2pSwitch
         PushIdentify();
     }
 
-    /// <summary>A listener's addresses changed: tells the connected peers.</summary>
+    /// <summary>Notifies connected peers that a listener's addresses changed.</summary>
     internal void AddressesChanged() => PushIdentify();
 
     private Task<ITransportListener> OpenListenerAsync(Multiaddr address, CancellationToken cancellationToken) =>
         Array.Find(_transports, t => t.CanListen(address))?.ListenAsync(address, cancellationToken)
-        ?? throw new IOException($"'{address}' cannot be listened on: use /ip4/…/tcp/… or /ip6/…/tcp/…, with or without /ws.");
+        ?? throw new IOException($"Cannot listen on '{address}': unsupported transport. Use /ip4/…/tcp/… or /ip6/…/tcp/…, optionally followed by /ws.");
 
     private async Task AddAsync(IReadOnlyList<ITransportListener> listeners)
     {
@@ -106,7 +103,7 @@ public sealed partial class Libp2pSwitch
         PushIdentify();
         if (_disposed != 0)
         {
-            // Shutdown began in between and may have missed them.
+            // Shutdown started concurrently and may have missed these listeners.
             await CloseListenersAsync().ConfigureAwait(false);
         }
     }
@@ -138,8 +135,8 @@ public sealed partial class Libp2pSwitch
                 }
                 catch (IOException e)
                 {
-                    // Out of file handles, for instance: those that are open go on, and later ones are welcome again.
-                    _logger.LogWarning("Accepting a connection failed: {Reason}", e.Message);
+                    // For example, the process ran out of file handles. Existing connections continue, and accepting resumes after a delay.
+                    _logger.LogWarning("Failed to accept a connection: {Reason}", e.Message);
                     await Task.Delay(AcceptPause, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
             }
@@ -168,7 +165,7 @@ public sealed partial class Libp2pSwitch
         }
     }
 
-    /// <summary>True for hosts that the limits per IP do not count.</summary>
+    /// <summary>Returns whether the remote host is exempt from the per-IP limits.</summary>
     private bool IsExempt(Multiaddr remote) =>
         remote.Components is [{ Protocol: "ip4" or "ip6", Value: { } ip }, ..] && _options.ExemptNetworks.Any(n => n.Contains(IPAddress.Parse(ip)));
 
@@ -180,7 +177,7 @@ public sealed partial class Libp2pSwitch
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            _logger.LogDebug("An inbound connection was not upgraded: {Reason}", e.Message);
+            _logger.LogDebug("Inbound connection upgrade failed: {Reason}", e.Message);
         }
         finally
         {

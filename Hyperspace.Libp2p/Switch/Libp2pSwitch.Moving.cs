@@ -3,11 +3,14 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>This machine changes its network: what was connected may be gone without a word, and others must hear where it is now.</content>
 public sealed partial class Libp2pSwitch
 {
-    // A change comes in several steps, and with an event for each.
+    // A network change has several steps, and each raises an event.
     private static readonly TimeSpan MovePause = TimeSpan.FromMilliseconds(250);
     private int _moving;
 
-    /// <summary>The machine has other addresses: asks all connections whether they still stand, dials anew where they don't, and tells the others.</summary>
+    /// <summary>
+    /// Handles a change of the local IP addresses. Probes all connections, redials peers whose connections are dead, and pushes the new addresses to connected
+    /// peers.
+    /// </summary>
     internal void Moved()
     {
         _dialer.Backoff.Clear();

@@ -5,17 +5,19 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Finding out whether an address leads to a peer, and telling others of those that lead to this one.</content>
 public sealed partial class Libp2pSwitch
 {
-    /// <summary>Dials an address anew, whatever connections there are, sees that the peer proves who it is, and hangs up.</summary>
-    /// <exception cref="IOException">Nobody or another peer answered.</exception>
+    /// <summary>Dials an address on a new connection, even if one exists, authenticates the peer, and closes the connection.</summary>
+    /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
     internal async Task ProbeAsync(Multiaddr address, PeerId expected, CancellationToken cancellationToken)
     {
-        var transport = TransportFor(address) ?? throw new IOException($"'{address}' is of no transport that this peer has.");
+        var transport = TransportFor(address) ?? throw new IOException($"Cannot dial '{address}': unsupported transport.");
         var raw = await transport.DialAsync(address.WithPeer(expected), cancellationToken).ConfigureAwait(false);
         var upgraded = await _upgrader.UpgradeAsync(raw, inbound: false, expected, cancellationToken).ConfigureAwait(false);
         await upgraded.Transport.DisposeAsync().ConfigureAwait(false);
         upgraded.Channel.Dispose();
     }
 
-    /// <summary>Announces addresses that others reached this peer at, besides those of the options, in place of the earlier ones.</summary>
+    /// <summary>
+    /// Announces the addresses confirmed by dial-back, in addition to the configured announce addresses. Replaces the previously confirmed addresses.
+    /// </summary>
     internal void AnnounceReached(IEnumerable<Multiaddr> addresses) => Announce(_options.AnnounceAddresses.Concat(addresses));
 }

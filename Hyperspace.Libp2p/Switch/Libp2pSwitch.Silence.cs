@@ -5,12 +5,12 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Connections that may be dead: they are asked, given up for others that answer, and replaced.</content>
 public sealed partial class Libp2pSwitch
 {
-    /// <summary>How long a remote may take to answer before its connection is doubted, and a question before another way is tried.</summary>
+    /// <summary>The time to wait for a stream to open before probing its connection, and for a probe response before trying another connection.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(1);
 
     private readonly HashSet<PeerId> _doubted = [];
 
-    /// <summary>There is a reason to ask whether the connections to a peer still lead to it. Costs a ping each when they do.</summary>
+    /// <summary>Starts checking whether the connections to a peer are still alive. A healthy connection costs one ping.</summary>
     private void Doubt(PeerId peer)
     {
         foreach (var connection in _connections.Of(peer))
@@ -48,7 +48,7 @@ public sealed partial class Libp2pSwitch
 
             foreach (var dead in verdict.Dead)
             {
-                _logger.LogDebug("{Peer} no longer answers at {Address}, but elsewhere", peer, dead.RemoteAddress);
+                _logger.LogDebug("Closing a dead connection to {Peer} at {Address}: the peer responds on another connection", peer, dead.RemoteAddress);
                 dead.GiveUp();
             }
 
@@ -77,11 +77,11 @@ public sealed partial class Libp2pSwitch
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            _logger.LogDebug("{Peer} is silent, and cannot be dialed anew: {Reason}", peer, e.Message);
+            _logger.LogDebug("Failed to redial unresponsive peer {Peer}: {Reason}", peer, e.Message);
         }
     }
 
-    /// <summary>True when the connection's remote answers at once; when it does not, another connection should be made.</summary>
+    /// <summary>Returns whether the connection responds promptly to a probe. If it does not, the caller should dial a new connection.</summary>
     private async Task<bool> AnswersAsync(PeerConnection connection, CancellationToken cancellationToken)
     {
         Doubt(connection.RemotePeer);
@@ -96,7 +96,7 @@ public sealed partial class Libp2pSwitch
         }
     }
 
-    /// <summary>Opens a stream; null when the connection fell silent and there is a better one meanwhile.</summary>
+    /// <summary>Opens a stream. Returns null if the connection becomes unresponsive and a better connection is available.</summary>
     private async Task<IPeerStream?> OpenAsync(
         PeerConnection connection,
         IReadOnlyList<string> protocols,

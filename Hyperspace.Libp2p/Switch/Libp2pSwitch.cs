@@ -9,10 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// The switch: TCP or another transport, Noise and Yamux. Register protocols with <see cref="Handle(string, StreamHandler, int)"/>, then
-/// <see cref="StartAsync"/>.
-/// Two connections with one peer (both dialed at once) are normal: streams open on the older, and the peer counts as
-/// disconnected when the last is gone.
+/// The libp2p switch over TCP or another transport, with Noise and Yamux. Register protocols with <see cref="Handle(string, StreamHandler, int)"/>, then call
+/// <see cref="StartAsync"/>. A peer may have two connections after a simultaneous dial. Streams open on the older connection, and the peer is disconnected when
+/// its last connection closes.
 /// </summary>
 public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 {
@@ -37,7 +36,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     private ITransport[] _transports = [new TcpTransport(), new WebSocketTransport()];
     private int _disposed;
 
-    /// <summary>Sets the switch up; nothing listens yet.</summary>
+    /// <summary>Creates the switch. Listening does not start until <see cref="StartAsync"/> is called.</summary>
     public Libp2pSwitch(SwitchOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -85,7 +84,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// <inheritdoc/>
     public IReadOnlyCollection<PeerId> ConnectedPeers => _connections.Peers;
 
-    /// <summary>The live connections, as they are now.</summary>
+    /// <summary>A snapshot of the open connections.</summary>
     public IReadOnlyList<ConnectionInfo> Connections =>
         [.. _connections.All.Select(c => new ConnectionInfo(c.RemotePeer, c.RemoteAddress, c.Inbound, c.StreamCount))];
 
@@ -130,7 +129,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfZero(protocols.Count);
         if (peer == LocalPeer)
         {
-            throw new IOException("A peer opens no streams to itself.");
+            throw new IOException("A peer cannot open a stream to itself.");
         }
 
         for (var retry = false; ; )
@@ -138,7 +137,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             var connection = _connections.Pick(peer, runOnLimited) ?? await ReachAsync(peer, cancellationToken).ConfigureAwait(false);
             if (connection.Limited && !runOnLimited)
             {
-                throw new IOException($"Only a relay leads to {peer}, and {protocols[0]} does not run over one.");
+                throw new IOException($"Peer {peer} is reachable only over a limited relay connection, which {protocols[0]} does not support.");
             }
 
             connection.UsedAt = _options.TimeProvider.GetTimestamp();
@@ -152,7 +151,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             catch (IOException e) when (!retry && !connection.IsUsable)
             {
                 retry = true;
-                _logger.LogDebug("The connection to {Peer} broke while a stream was opened: {Reason}", peer, e.Message);
+                _logger.LogDebug("Connection to {Peer} failed while opening a stream: {Reason}", peer, e.Message);
             }
         }
     }
@@ -190,15 +189,15 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     public PeerRecord? Find(PeerId peer) => _store.Find(peer);
 
     /// <summary>
-    /// Up to so many peers whose addresses are known, most recently met first: to be kept over a restart and given to
-    /// <see cref="AddAddresses"/>.
+    /// Returns up to <paramref name="max"/> peers with known addresses, most recently seen first. Persist the result and pass it to <see cref="AddAddresses"/>
+    /// after a restart.
     /// </summary>
     public IReadOnlyList<PeerRecord> KnownPeers(int max) => _store.Snapshot(max);
 
     /// <inheritdoc/>
     public IDisposable Observe(ISwitchObserver observer) => _observers.Add(observer);
 
-    /// <summary>Stops listening, says goodbye on every connection, closes them and waits (up to 10 s) until nothing runs any more.</summary>
+    /// <summary>Stops listening, closes every connection with a GoAway, and waits up to 10 s for background work to finish.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0)
@@ -208,7 +207,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
         NetworkChange.NetworkAddressChanged -= OnAddressChanged;
 
-        // First, so that the accepting loops take what follows for the end and not for a fault.
+        // Cancel first, so that the accept loops treat the closing listeners as a shutdown and not as a fault.
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _trimming.DisposeAsync().ConfigureAwait(false);
         await CloseListenersAsync().ConfigureAwait(false);
@@ -219,7 +218,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            _logger.LogWarning("Some stream handlers ignore that they are cancelled; the switch no longer waits for them");
+            _logger.LogWarning("Shutdown timed out waiting for stream handlers that ignore cancellation");
         }
 
         _dialer.Dispose();
@@ -227,8 +226,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds a way to connect, asked after those that are there. A relay's transport, which opens streams itself, comes in like this; call it
-    /// before anything listens or dials there.
+    /// Adds a transport with lower priority than the existing transports. The relay transport is added this way because it opens streams on the switch. Call
+    /// this before listening or dialing with the transport.
     /// </summary>
     internal void Use(ITransport transport)
     {
@@ -238,26 +237,26 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         }
     }
 
-    /// <summary>The live connections to a peer.</summary>
+    /// <summary>Returns the open connections to a peer.</summary>
     internal IReadOnlyList<PeerConnection> ConnectionsOf(PeerId peer) => _connections.Of(peer);
 
-    /// <summary>The best connection to a peer that no relay carries, if there is one.</summary>
+    /// <summary>Returns the best connection to a peer that is not relayed, or null if there is none.</summary>
     internal PeerConnection? DirectConnectionTo(PeerId peer) => _connections.Pick(peer, c => !c.RemoteAddress.IsRelayed);
 
-    /// <summary>Takes an upgraded connection in and starts it.</summary>
+    /// <summary>Adds an upgraded connection to the connection table and starts it.</summary>
     private PeerConnection Install(Upgraded upgraded)
     {
         var connection = new PeerConnection(upgraded, MuxerOptions, _options, _logger, Serve, c => Doubt(c.RemotePeer));
         if (_disposed != 0 || !_connections.TryAdd(connection, IsExempt(upgraded.RemoteAddress) ? null : IpGroup.Of(upgraded.RemoteAddress)))
         {
             Dialer.Discard(upgraded);
-            throw new IOException($"The connection with {upgraded.RemotePeer} is one too many.");
+            throw new IOException($"The connection with {upgraded.RemotePeer} was rejected because a connection limit was reached or the switch is shutting down.");
         }
 
         _dialer.Backoff.Succeeded(upgraded.RemotePeer);
         if (_connections.Of(connection.RemotePeer).Count > 1)
         {
-            // The peer may have changed its network, and lost the others without a word.
+            // The peer may have changed networks and silently lost its other connections.
             Doubt(connection.RemotePeer);
         }
 
@@ -265,7 +264,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         _tasks.Run(() => IdentifyAsync(connection));
         if (_disposed != 0)
         {
-            // Shutdown began in between and may have missed it.
+            // Shutdown started concurrently and may have missed this connection.
             _ = connection.CloseAsync();
         }
 

@@ -9,7 +9,7 @@ internal sealed partial class PeerConnection : IYamuxHost
     private readonly List<PeerStream> _touched = [];
     private bool _deaf;
 
-    /// <summary>Reads until the connection ends and returns why.</summary>
+    /// <summary>Reads until the connection ends and returns the reason.</summary>
     private async Task<IOException> ReadAsync()
     {
         while (true)
@@ -23,7 +23,7 @@ internal sealed partial class PeerConnection : IYamuxHost
                     PublishTouched();
                     if (_deaf)
                     {
-                        throw new YamuxException("The remote asks for answers but does not read them.");
+                        throw new YamuxException("The remote peer sends frames that require a response but does not read the responses.");
                     }
                 }
             }
@@ -38,7 +38,7 @@ internal sealed partial class PeerConnection : IYamuxHost
             StartFlush(flush);
             if (!await _upgraded.Channel.FillAsync(ClosedToken).ConfigureAwait(false))
             {
-                return new IOException("The remote closed the connection.");
+                return new IOException("The remote peer closed the connection.");
             }
         }
     }
@@ -53,13 +53,13 @@ internal sealed partial class PeerConnection : IYamuxHost
         _touched.Clear();
     }
 
-    // The session's side, under the lock.
+    // Callbacks from the Yamux session, invoked under the lock.
 
     void IYamuxHost.Send(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
     {
         if (payload.IsEmpty && _pending.Length > OutputLimit + ControlReserve)
         {
-            // Not thrown from here, where streams close and the farewell is said as well: the reading loop ends the connection.
+            // Do not throw here, because this method also sends FIN and GoAway. The read loop ends the connection instead.
             _deaf = true;
             return;
         }
@@ -74,7 +74,7 @@ internal sealed partial class PeerConnection : IYamuxHost
 
     void IYamuxHost.DataReceived(YamuxStream stream, ReadOnlySpan<byte> data)
     {
-        // It was on its way while this side closed the connection, and with it all streams.
+        // The data was in flight when this side closed the connection and all its streams.
         if (_fault is not null)
         {
             return;
@@ -99,17 +99,17 @@ internal sealed partial class PeerConnection : IYamuxHost
     {
         var target = (PeerStream)stream.Host!;
         target.Publish();
-        target.Fault(new IOException("The stream was reset by the remote."));
+        target.Fault(new IOException("The stream was reset by the remote peer."));
     }
 
     void IYamuxHost.WindowOpened(YamuxStream stream) => ((PeerStream)stream.Host!).OpenWindow();
 
     void IYamuxHost.RemoteGoingAway(uint reason)
     {
-        _logger.LogDebug("{Peer} goes away with reason {Reason}", RemotePeer, reason);
+        _logger.LogDebug("Received GoAway from {Peer} with reason {Reason}", RemotePeer, reason);
         if (reason != (uint)YamuxGoAway.Normal)
         {
-            throw new IOException($"The remote closed the connection with GoAway({reason}).");
+            throw new IOException($"The remote peer closed the connection with GoAway({reason}).");
         }
     }
 }

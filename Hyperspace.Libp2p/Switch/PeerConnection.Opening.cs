@@ -8,11 +8,11 @@ namespace Hyperspace.Libp2p.Switch;
 /// </content>
 internal sealed partial class PeerConnection
 {
-    // Which of them the remote has agreed to here.
+    // The protocols eligible for optimistic negotiation that the remote peer has already accepted on this connection.
     private readonly HashSet<string> _agreed = new(StringComparer.Ordinal);
 
-    /// <summary>Opens a stream and negotiates the first of <paramref name="protocols"/> that the remote speaks.</summary>
-    /// <exception cref="IOException">The connection is gone or the remote speaks none of them.</exception>
+    /// <summary>Opens a stream and negotiates the first of <paramref name="protocols"/> that the remote peer supports.</summary>
+    /// <exception cref="IOException">The connection is closed, or the remote peer supports none of the protocols.</exception>
     public async Task<PeerStream> OpenAsync(IReadOnlyList<string> protocols, CancellationToken cancellationToken)
     {
         if (!_backlog.Wait(0, CancellationToken.None))
@@ -24,13 +24,13 @@ internal sealed partial class PeerConnection
         var proposal = new MultistreamDialer(protocols);
         lock (_gate)
         {
-            // A connection that opens nothing more needs no room in its backlog either.
+            // The backlog slot is not released on failure, because this connection cannot open any more streams.
             ThrowIfClosed();
             stream = new PeerStream(this, _session.Open(Now));
             Said();
             if (protocols is [var only] && _agreed.Contains(only) && WasHeardLately())
             {
-                // Goes with what is written first.
+                // The proposal is sent together with the first write.
                 _session.Write(stream.State, proposal.Start().Span);
                 stream.Proposed(only, proposal);
                 return stream;
@@ -58,11 +58,11 @@ internal sealed partial class PeerConnection
         }
     }
 
-    /// <summary>Reads the remote's answer to what was proposed when the stream was opened.</summary>
-    /// <exception cref="IOException">The remote does not speak the protocol any more, or the connection is gone.</exception>
+    /// <summary>Reads the remote peer's response to the protocol that was proposed optimistically when the stream was opened.</summary>
+    /// <exception cref="IOException">The remote peer no longer supports the protocol, or the connection is closed.</exception>
     public async Task AgreeAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal, CancellationToken cancellationToken)
     {
-        // Whoever reads first has written nothing that took the proposal along.
+        // Flush the proposal, in case the caller reads before writing.
         Enter(stream, static (_, _) => { });
         try
         {
@@ -80,6 +80,6 @@ internal sealed partial class PeerConnection
         }
     }
 
-    // One that is gone without a word is mostly found out by a stream that can't be opened: nothing was sent then, and the call takes another connection.
+    // A silently dropped connection is usually detected when a stream fails to open. No request was sent at that point, so the call can use another connection.
     private bool WasHeardLately() => _question is null && _time.GetElapsedTime(_heardAt) < TimeSpan.FromSeconds(1);
 }

@@ -5,16 +5,19 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>What goes out: writers take turns at a bounded buffer, and a flush sends it while the next one fills.</content>
 internal sealed partial class PeerConnection
 {
-    /// <summary>Frames that may wait for the socket, in bytes; writers wait beyond it.</summary>
+    /// <summary>The maximum number of frame bytes buffered for the socket. Beyond this limit, writers wait.</summary>
     private const int OutputLimit = 256 * 1024;
 
-    /// <summary>What answers to the remote (pings, window updates, resets) may add before the remote counts as deaf.</summary>
+    /// <summary>
+    /// The extra buffer space for control frames (pings, window updates, resets), in bytes. If it fills, the remote peer is not reading and the connection is
+    /// closed.
+    /// </summary>
     private const int ControlReserve = 1024 * 1024;
 
-    /// <summary>Writers that are let in when a flush made room; each lets in the next.</summary>
+    /// <summary>The number of waiting writers woken when a flush frees buffer space. Each writer then wakes the next.</summary>
     private const int WritersPerFlush = 4;
 
-    /// <summary>Flushes that follow each other within this time are a burst.</summary>
+    /// <summary>The maximum time between flushes for them to count as a burst.</summary>
     private static readonly TimeSpan Burst = TimeSpan.FromMicroseconds(15);
 
     private readonly Queue<TaskCompletionSource> _waitingWriters = new();
@@ -24,7 +27,7 @@ internal sealed partial class PeerConnection
     private bool _flushing;
     private long _flushedAt;
 
-    /// <summary>Writes all of the data, waiting for the remote's window and for room in the buffer; then FIN, if it is the last.</summary>
+    /// <summary>Writes all data, waiting for the remote peer's window and for buffer space. Then sends FIN if this is the last write.</summary>
     public async ValueTask WriteAsync(PeerStream stream, ReadOnlyMemory<byte> data, bool isLast, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -103,8 +106,8 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>
-    /// Sends right here when the connection was quiet, which is quickest for one message; from the thread pool when
-    /// flushes follow each other closely, so that a burst gathers into few sends.
+    /// Flushes inline if the connection was idle, which gives the lowest latency for a single message. During a burst, flushes on the thread pool so that
+    /// frames are batched into fewer sends.
     /// </summary>
     private void StartFlush(bool begun)
     {
@@ -184,7 +187,7 @@ internal sealed partial class PeerConnection
         }
     }
 
-    /// <summary>A writer that gives up hands its turn on, if it had one.</summary>
+    /// <summary>Cancels a writer's wait. If the writer was already woken, wakes the next writer instead.</summary>
     private void PassTurn(TaskCompletionSource? turn)
     {
         if (turn is not null && !turn.TrySetCanceled())

@@ -3,20 +3,20 @@ namespace Hyperspace.Libp2p.Switch;
 /// <content>Whether anybody is still there: a network that changed takes connections away without a word.</content>
 internal sealed partial class PeerConnection
 {
-    /// <summary>How long what was sent may stay without any sign of life before the connection is doubted.</summary>
+    /// <summary>The maximum time after a send without receiving any data before the connection is probed.</summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(5);
 
     private TaskCompletionSource? _question;
     private long _heardAt;
     private long _unheardSince;
 
-    /// <summary>When something last came, as a timestamp of the clock.</summary>
+    /// <summary>The timestamp at which data was last received.</summary>
     public long HeardAt => Volatile.Read(ref _heardAt);
 
-    /// <summary>True while <see cref="AskAsync"/> waits.</summary>
+    /// <summary>Whether a probe started by <see cref="AskAsync"/> is waiting for a response.</summary>
     public bool IsSilent => Volatile.Read(ref _question) is not null;
 
-    /// <summary>Pings the remote; completes when anything comes from it, or when the connection has ended.</summary>
+    /// <summary>Pings the remote peer. The task completes when any data arrives or the connection closes.</summary>
     public Task AskAsync()
     {
         Task answer;
@@ -37,10 +37,10 @@ internal sealed partial class PeerConnection
         return answer;
     }
 
-    /// <summary>Ends the connection without a farewell, which nobody would hear.</summary>
-    public void GiveUp() => Abort(new IOException("The peer answers on another connection, but no longer on this one."));
+    /// <summary>Aborts a dead connection without sending GoAway.</summary>
+    public void GiveUp() => Abort(new IOException("The connection is dead: the peer responds only on another connection."));
 
-    // Below: called under the lock.
+    // The methods below are called under the lock.
 
     private void Heard()
     {

@@ -6,14 +6,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>What an upgraded connection is made of.</summary>
-/// <param name="Transport">The socket's stream; the connection owns it.</param>
-/// <param name="Channel">Noise over it.</param>
-/// <param name="RemotePeer">Who is at the other end.</param>
-/// <param name="RemoteAddress">Where, without <c>/p2p</c>.</param>
-/// <param name="Inbound">True when the remote dialed.</param>
-/// <param name="EarlyMuxer">True when the muxer was agreed on in the Noise handshake.</param>
-/// <param name="Limited">True when a relay bounds it in bytes and time.</param>
+/// <summary>The parts of a connection after its security and muxer upgrade.</summary>
+/// <param name="Transport">The transport stream, which the connection owns.</param>
+/// <param name="Channel">The Noise channel over the transport.</param>
+/// <param name="RemotePeer">The authenticated remote peer.</param>
+/// <param name="RemoteAddress">The remote address, without <c>/p2p</c>.</param>
+/// <param name="Inbound">Whether the remote peer dialed the connection.</param>
+/// <param name="EarlyMuxer">Whether the muxer was negotiated in the Noise handshake.</param>
+/// <param name="Limited">Whether a relay limits the connection's data and duration.</param>
 internal sealed record Upgraded(
     Stream Transport,
     SecureChannel Channel,
@@ -25,8 +25,8 @@ internal sealed record Upgraded(
 );
 
 /// <summary>
-/// One connection: a reading loop that feeds the Yamux session, and a flush that sends what gathered while the last
-/// send was under way. One lock serialises the session; nothing waits inside it.
+/// A connection to a peer. A read loop feeds the Yamux session, and a flush loop sends the frames buffered during the previous send. One lock serializes access
+/// to the session, and no code waits while holding it.
 /// </summary>
 internal sealed partial class PeerConnection
 {
@@ -47,12 +47,12 @@ internal sealed partial class PeerConnection
     private ITimer? _ticks;
     private IOException? _fault;
 
-    /// <param name="upgraded">The secured transport.</param>
-    /// <param name="muxer">Yamux' limits.</param>
-    /// <param name="options">Those of the switch.</param>
-    /// <param name="logger">Receives why the connection ended.</param>
-    /// <param name="serve">Takes inbound streams; called under the lock, must only start work.</param>
-    /// <param name="doubt">Called when the remote has been silent for long.</param>
+    /// <param name="upgraded">The upgraded transport connection.</param>
+    /// <param name="muxer">The Yamux options.</param>
+    /// <param name="options">The switch options.</param>
+    /// <param name="logger">The logger for the reason that the connection closed.</param>
+    /// <param name="serve">Called for each inbound stream. Runs under the lock and must not block.</param>
+    /// <param name="doubt">Called when the remote peer has been unresponsive for too long.</param>
     public PeerConnection(Upgraded upgraded, YamuxOptions muxer, SwitchOptions options, ILogger logger, Action<PeerStream> serve, Action<PeerConnection> doubt)
     {
         _upgraded = upgraded;
@@ -69,7 +69,7 @@ internal sealed partial class PeerConnection
 
     public PeerId RemotePeer => _upgraded.RemotePeer;
 
-    /// <summary>What the remote's clock showed last, if it told.</summary>
+    /// <summary>The latest reading of the remote peer's clock, or null if it has not reported one.</summary>
     public RemoteClock? Clock { get; set; }
 
     public Multiaddr RemoteAddress => _upgraded.RemoteAddress;
@@ -78,22 +78,22 @@ internal sealed partial class PeerConnection
 
     public bool EarlyMuxer => _upgraded.EarlyMuxer;
 
-    /// <summary>True when a relay bounds it in bytes and time; only protocols that ask for it run there.</summary>
+    /// <summary>Whether a relay limits the connection's data and duration. Only protocols that opt in can run over a limited connection.</summary>
     public bool Limited => _upgraded.Limited;
 
-    /// <summary>When it came up, as a timestamp of the clock.</summary>
+    /// <summary>The timestamp at which the connection was established.</summary>
     public long StartedAt => _startedAt;
 
-    /// <summary>When a stream was last opened on it, as the switch notes it.</summary>
+    /// <summary>The timestamp at which a stream was last opened on the connection. Set by the switch.</summary>
     public long UsedAt { get; set; }
 
-    /// <summary>Cancelled when the connection is gone.</summary>
+    /// <summary>A token that is canceled when the connection closes.</summary>
     public CancellationToken ClosedToken { get; }
 
-    /// <summary>Why it ended; empty while it stands.</summary>
+    /// <summary>The reason that the connection closed, or an empty string while it is open.</summary>
     public string EndedBy => _fault?.Message ?? "";
 
-    /// <summary>True while streams can be opened.</summary>
+    /// <summary>Whether new streams can be opened.</summary>
     public bool IsUsable => _fault is null && !_session.GoingAway;
 
     public int StreamCount
@@ -109,7 +109,7 @@ internal sealed partial class PeerConnection
 
     private TimeSpan Now => _time.GetElapsedTime(_startedAt);
 
-    /// <summary>Runs the connection to its end; does not throw.</summary>
+    /// <summary>Runs the connection until it closes. Does not throw.</summary>
     public async Task RunAsync()
     {
         bool flush;
@@ -121,7 +121,7 @@ internal sealed partial class PeerConnection
 
         StartFlush(flush);
 
-        // At whole seconds of the clock, so that a thousand connections wake the process once a second, not 200 times.
+        // Align ticks to whole seconds, so that 1,000 connections wake the process once per second instead of 200 times.
         var pastSecond = TimeSpan.FromTicks(_time.GetElapsedTime(0).Ticks % TimeSpan.TicksPerSecond);
         _ticks = _time.CreateTimer(_ => Tick(), null, TickPeriod - pastSecond, TickPeriod);
         IOException reason;
@@ -135,8 +135,8 @@ internal sealed partial class PeerConnection
         }
         catch (Exception e)
         {
-            _logger.LogError(e, "The connection with {Peer} ends because of a bug", RemotePeer);
-            reason = new IOException("The connection ended because of an error in this peer.", e);
+            _logger.LogError(e, "Closing the connection with {Peer} because of an internal error", RemotePeer);
+            reason = new IOException("The connection was closed because of an internal error in this peer.", e);
             await CloseAsync(YamuxGoAway.InternalError, reason).ConfigureAwait(false);
         }
 
@@ -153,7 +153,7 @@ internal sealed partial class PeerConnection
         _spare.Dispose();
     }
 
-    /// <summary>Says goodbye, sends what waits (for up to a second) and closes.</summary>
+    /// <summary>Sends GoAway, flushes pending frames for up to one second, and closes the connection.</summary>
     public async Task CloseAsync(YamuxGoAway reason = YamuxGoAway.Normal, IOException? fault = null)
     {
         bool flush;
@@ -175,13 +175,13 @@ internal sealed partial class PeerConnection
         }
         catch (TimeoutException)
         {
-            _logger.LogDebug("{Peer} did not take the farewell in time", RemotePeer);
+            _logger.LogDebug("Timed out sending GoAway to {Peer}", RemotePeer);
         }
 
         Abort(fault ?? new IOException("The connection was closed by this peer."));
     }
 
-    // The streams' side: each call enters the session and sends what it produced.
+    // Operations called by streams. Each updates the session under the lock and flushes the resulting frames.
 
     public void CloseWrite(PeerStream stream) => Enter(stream, static (connection, s) =>
         {
@@ -200,7 +200,7 @@ internal sealed partial class PeerConnection
             s.Fault(new IOException("The stream was reset by this peer."));
         });
 
-    /// <summary>The stream's user is done with it: FIN if it is still missing, and what still arrives is dropped.</summary>
+    /// <summary>Releases a disposed stream. Sends FIN if it was not sent yet, and discards any data that still arrives.</summary>
     public void Release(PeerStream stream) => Enter(stream, static (connection, s) =>
         {
             if (connection._fault is null)
@@ -263,7 +263,7 @@ internal sealed partial class PeerConnection
                 flush = BeginFlush();
                 if (_session is { GoingAway: true, StreamCount: 0 })
                 {
-                    end = new IOException("The remote went away.");
+                    end = new IOException("The connection was closed after a GoAway.");
                 }
             }
             catch (YamuxException e)
@@ -306,7 +306,7 @@ internal sealed partial class PeerConnection
             }
         }
 
-        _logger.LogDebug("The connection with {Peer} ended: {Reason}", RemotePeer, reason.Message);
+        _logger.LogDebug("Connection with {Peer} closed: {Reason}", RemotePeer, reason.Message);
         _upgraded.Transport.Dispose();
         _closed.Cancel();
     }
@@ -331,7 +331,7 @@ internal sealed partial class PeerConnection
     {
         if (_fault is not null)
         {
-            throw new IOException($"The connection to {RemotePeer} is gone: {_fault.Message}", _fault);
+            throw new IOException($"The connection to {RemotePeer} is closed: {_fault.Message}", _fault);
         }
     }
 }

@@ -3,26 +3,26 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>How sure it is that an address is a peer's, surest last.</summary>
+/// <summary>The source of a peer's address, in increasing order of confidence.</summary>
 internal enum AddressSource
 {
-    /// <summary>A third party said so.</summary>
+    /// <summary>A third party reported the address.</summary>
     Heard,
 
-    /// <summary>The peer said so over a secured connection, unsigned.</summary>
+    /// <summary>The peer reported the address over a secured connection, without a signed peer record.</summary>
     Unsigned,
 
-    /// <summary>It stands in the peer's newest signed record.</summary>
+    /// <summary>The address is in the peer's latest signed peer record.</summary>
     Certified,
 
-    /// <summary>The peer answered there.</summary>
+    /// <summary>A dial to the peer at this address succeeded.</summary>
     Confirmed,
 }
 
 /// <summary>
-/// What is known of peers, bounded: the longest untouched peer that is not connected is forgotten first, and of a peer the least sure, then
-/// the longest unseen address. Addresses of peers that are not connected expire. A signed record replaces what its peer said before and
-/// silences unsigned addresses; an older one changes nothing.
+/// The bounded store of peer addresses and protocols. At capacity, the least recently used disconnected peer is evicted. A peer's addresses are evicted by
+/// lowest confidence, then least recently seen. Addresses of disconnected peers expire. A signed peer record replaces the addresses that the peer reported
+/// earlier, and later unsigned addresses are ignored. An older record does not change the addresses.
 /// </summary>
 internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan addressTtl, TimeProvider time, Func<PeerId, bool> isConnected)
 {
@@ -49,7 +49,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    /// <summary>Up to so many peers, most recently touched first, to be given to <see cref="AddAddresses"/> after a restart.</summary>
+    /// <summary>Returns up to the given number of peers, most recently used first, to pass to <see cref="AddAddresses"/> after a restart.</summary>
     public IReadOnlyList<PeerRecord> Snapshot(int max)
     {
         lock (_gate)
@@ -58,7 +58,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    /// <summary>Third parties name addresses; those that were not known yet come first.</summary>
+    /// <summary>Adds addresses reported by a third party to the front of the peer's address list.</summary>
     public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses)
     {
         lock (_gate)
@@ -68,7 +68,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    /// <summary>The peer answered at an address.</summary>
+    /// <summary>Records that a dial to the peer at an address succeeded.</summary>
     public void Confirm(PeerId peer, Multiaddr address)
     {
         lock (_gate)
@@ -77,7 +77,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    /// <summary>The peer identified itself.</summary>
+    /// <summary>Updates a peer's entry from its Identify message.</summary>
     public (PeerRecord Record, bool Changed) Learn(PeerId peer, IdentifyMessage message)
     {
         lock (_gate)
@@ -99,7 +99,7 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
         }
     }
 
-    /// <summary>What is known of a peer, which is remembered from now on.</summary>
+    /// <summary>Returns a peer's entry, adding it if necessary.</summary>
     public PeerRecord Remember(PeerId peer)
     {
         lock (_gate)
@@ -189,17 +189,17 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
     {
         public PeerId Peer { get; } = peer;
 
-        /// <summary>Most recently seen first.</summary>
+        /// <summary>The peer's addresses, most recently seen first.</summary>
         public List<Known> Addresses { get; set; } = [];
 
         public IReadOnlyList<string> Protocols { get; set; } = [];
 
         public string? AgentVersion { get; set; }
 
-        /// <summary>The newest signed record's sequence number, 0 before one came.</summary>
+        /// <summary>The sequence number of the latest signed peer record, or 0 if none was received.</summary>
         public ulong Sequence { get; set; }
 
-        /// <summary>That record in its envelope, unless it is too long to pass on.</summary>
+        /// <summary>The envelope of the latest signed peer record, or null if there is none or it is too large to forward.</summary>
         public byte[]? SignedRecord { get; set; }
     }
 }

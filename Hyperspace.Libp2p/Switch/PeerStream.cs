@@ -7,12 +7,12 @@ using Hyperspace.Libp2p.Yamux;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// A Yamux stream as the rest of the program sees it. Bytes wait in a pipe until they are read; the remote's window is
-/// opened again only for bytes that were read, so a reader that pauses pauses the sender.
+/// Exposes a Yamux stream as an <see cref="IPeerStream"/>. Received bytes are buffered in a pipe. The receive window reopens only as bytes are read, so a slow
+/// reader applies backpressure to the sender.
 /// </summary>
 internal sealed class PeerStream : IPeerStream, IByteChannel
 {
-    // Writing never blocks here: Yamux' window is what bounds the pipe.
+    // Writes to the pipe never block, because the Yamux window bounds its size.
     private static readonly PipeOptions PipeOptions = new(
         pauseWriterThreshold: 0,
         resumeWriterThreshold: 0,
@@ -42,10 +42,10 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
 
     public PeerConnection Connection => _connection;
 
-    /// <summary>The stream in the session; touched under the connection's lock only.</summary>
+    /// <summary>The stream's state in the Yamux session. Access it only under the connection's lock.</summary>
     public YamuxStream State { get; }
 
-    /// <summary>The remote will answer this proposal, before anything else.</summary>
+    /// <summary>Records an optimistic protocol proposal, whose response is read before any data.</summary>
     public void Proposed(string protocol, MultistreamDialer proposal) => (Protocol, _proposal) = (protocol, proposal);
 
     public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -129,10 +129,10 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>The error for a stream that can no longer be used.</summary>
+    /// <summary>Creates the exception for a stream that can no longer be used.</summary>
     public IOException Broken() => new(_fault?.Message ?? "The stream is closed.", _fault);
 
-    // Below: called under the connection's lock.
+    // The members below are called under the connection's lock.
 
     public void Receive(ReadOnlySpan<byte> data)
     {
@@ -141,22 +141,22 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         _received = true;
     }
 
-    /// <summary>Wakes the reader for what was received since the last call.</summary>
+    /// <summary>Wakes the reader if data was received since the last call.</summary>
     public void Publish()
     {
         if (_received)
         {
             _received = false;
 
-            // Completes at once: the pipe has no pause threshold.
+            // This completes synchronously, because the pipe has no pause threshold.
             _ = _pipe.Writer.FlushAsync();
         }
     }
 
-    /// <summary>No more bytes will come.</summary>
+    /// <summary>Signals that no more bytes will arrive.</summary>
     public void EndOfInput() => _pipe.Writer.Complete();
 
-    /// <summary>The stream broke; bytes that came before can still be read.</summary>
+    /// <summary>Marks the stream as failed. Bytes that were already received can still be read.</summary>
     public void Fault(IOException reason)
     {
         _fault ??= reason;
@@ -170,10 +170,10 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         _windowOpened = null;
     }
 
-    /// <summary>Completes when the window opened or the stream broke.</summary>
+    /// <summary>Waits until the send window opens or the stream fails.</summary>
     public Task WindowOpened() => (_windowOpened ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
-    /// <summary>False once the stream broke or this side closed it.</summary>
+    /// <summary>Whether the stream has neither failed nor been closed for writing.</summary>
     public bool IsWritable => _fault is null && !State.WriteClosed;
 
     public void ThrowIfBroken()
@@ -184,7 +184,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         }
     }
 
-    /// <summary>The stream from its first byte, which answers the proposal.</summary>
+    /// <summary>A view of the stream from its first byte, used to read the response to the protocol proposal.</summary>
     private sealed class Unread(PeerStream stream) : IByteChannel
     {
         public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => stream.ReadNextAsync(buffer, cancellationToken);

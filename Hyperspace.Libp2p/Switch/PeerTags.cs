@@ -1,13 +1,13 @@
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>What the protocols above say a connection is worth to them, by peer and by who says it. They take back what they said.</summary>
+/// <summary>Stores the value tags and protection tags that protocols set on peers for connection trimming. Each protocol must remove its own tags.</summary>
 internal sealed class PeerTags
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<PeerId, Dictionary<string, int>> _values = [];
     private readonly Dictionary<PeerId, HashSet<string>> _protected = [];
 
-    /// <summary>Sets a tag's value; 0 takes it away.</summary>
+    /// <summary>Sets a tag's value. A value of 0 removes the tag.</summary>
     public void Set(PeerId peer, string tag, int value)
     {
         lock (_gate)
@@ -23,7 +23,7 @@ internal sealed class PeerTags
         }
     }
 
-    /// <summary>Says whether a peer's connections are needed.</summary>
+    /// <summary>Adds or removes a protection tag.</summary>
     public void Protect(PeerId peer, string tag, bool needed)
     {
         lock (_gate)
@@ -39,7 +39,7 @@ internal sealed class PeerTags
         }
     }
 
-    /// <summary>The sum of a peer's tags, and whether it is protected.</summary>
+    /// <summary>Returns the sum of a peer's tag values and whether the peer is protected.</summary>
     public (int Value, bool Protected) Of(PeerId peer)
     {
         lock (_gate)

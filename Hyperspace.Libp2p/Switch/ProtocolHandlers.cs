@@ -4,16 +4,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>The protocols that this peer serves, and how many streams of each every peer has open.</summary>
+/// <summary>The registered protocol handlers, with the number of open inbound streams per peer and protocol.</summary>
 internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider time, ILogger logger)
 {
     private readonly ConcurrentDictionary<string, Registration> _handlers = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<(PeerId Peer, string Protocol), int> _open = new();
 
-    /// <summary>The protocols' names, in order.</summary>
+    /// <summary>The registered protocol ids, in ordinal order.</summary>
     public IReadOnlyList<string> Names => [.. _handlers.Keys.Order(StringComparer.Ordinal)];
 
-    /// <summary>Offers a protocol, in place of an earlier handler of the same name; true when it is new.</summary>
+    /// <summary>Registers a handler, replacing any existing handler for the protocol. Returns true if the protocol is new.</summary>
     public bool Add(string protocol, StreamHandler handler, int maxInboundPerPeer, bool runOnLimited)
     {
         var isNew = !_handlers.ContainsKey(protocol);
@@ -21,10 +21,10 @@ internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider
         return isNew;
     }
 
-    /// <summary>Offers a protocol no longer; streams that are open are served to their end. True when it was offered.</summary>
+    /// <summary>Removes a protocol's handler. Open streams run to completion. Returns true if the protocol was registered.</summary>
     public bool Remove(string protocol) => _handlers.TryRemove(protocol, out _);
 
-    /// <summary>Negotiates and serves one inbound stream to its end; does not throw.</summary>
+    /// <summary>Negotiates the protocol of an inbound stream and runs its handler to completion. Does not throw.</summary>
     public async Task ServeAsync(PeerStream stream)
     {
         var closed = stream.Connection.ClosedToken;
@@ -33,7 +33,7 @@ internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider
             stream.Protocol = await stream
                 .NegotiateAsync(new MultistreamListener(p => IsServed(p, stream.Connection.Limited)), negotiationTimeout, time, closed)
                 .ConfigureAwait(false);
-            var registration = _handlers.GetValueOrDefault(stream.Protocol) ?? throw new IOException("The protocol was withdrawn while it was negotiated.");
+            var registration = _handlers.GetValueOrDefault(stream.Protocol) ?? throw new IOException("The protocol handler was removed during negotiation.");
             var key = (stream.RemotePeer, stream.Protocol);
             var open = _open.AddOrUpdate(key, 1, static (_, count) => count + 1);
             try
@@ -41,7 +41,7 @@ internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider
                 if (open > registration.MaxInboundPerPeer)
                 {
                     logger.LogDebug(
-                        "{Peer} has more than {Limit} streams of {Protocol}; one is refused",
+                        "Inbound stream rejected: {Peer} exceeded the limit of {Limit} streams for {Protocol}",
                         stream.RemotePeer,
                         registration.MaxInboundPerPeer,
                         stream.Protocol
@@ -62,11 +62,11 @@ internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider
         {
             if (e is IOException or OperationCanceledException)
             {
-                logger.LogDebug("A stream of {Protocol} from {Peer} ended: {Reason}", stream.Protocol, stream.RemotePeer, e.Message);
+                logger.LogDebug("Inbound {Protocol} stream from {Peer} ended: {Reason}", stream.Protocol, stream.RemotePeer, e.Message);
             }
             else
             {
-                logger.LogError(e, "The handler of {Protocol} failed for {Peer}; its stream is reset", stream.Protocol, stream.RemotePeer);
+                logger.LogError(e, "Handler for {Protocol} failed for {Peer}. The stream was reset", stream.Protocol, stream.RemotePeer);
             }
 
             stream.Reset();

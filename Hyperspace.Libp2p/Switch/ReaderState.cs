@@ -1,8 +1,8 @@
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Whether a stream is being read, and who gives its buffers back: whoever comes last, the reader or who closes it. Each step is one atomic operation, so that
-/// none can come between two looks at the state.
+/// Tracks whether a stream is being read or is closed, so that the last of those two operations releases the buffers. Each transition is a single atomic
+/// operation, which prevents races.
 /// </summary>
 internal struct ReaderState
 {
@@ -11,8 +11,8 @@ internal struct ReaderState
 
     private int _state;
 
-    /// <summary>A read begins.</summary>
-    /// <exception cref="InvalidOperationException">Another one goes on.</exception>
+    /// <summary>Marks the start of a read.</summary>
+    /// <exception cref="InvalidOperationException">Another read is in progress.</exception>
     /// <exception cref="ObjectDisposedException">The stream was closed.</exception>
     public void Begin()
     {
@@ -21,15 +21,15 @@ internal struct ReaderState
             case 0:
                 return;
             case Reading:
-                throw new InvalidOperationException("A stream has one reader at a time.");
+                throw new InvalidOperationException("Concurrent reads on a stream are not supported.");
             default:
                 throw new ObjectDisposedException(nameof(PeerStream));
         }
     }
 
-    /// <summary>The read has ended. True: the stream was closed meanwhile, and its buffers are to be given back.</summary>
+    /// <summary>Marks the end of a read. Returns true if the stream was closed during the read and the caller must release the buffers.</summary>
     public bool End() => (Interlocked.And(ref _state, ~Reading) & Closed) != 0;
 
-    /// <summary>The stream is closed; may be said again. True: nobody reads, and its buffers are to be given back.</summary>
+    /// <summary>Marks the stream as closed. May be called repeatedly. Returns true if no read is in progress and the caller must release the buffers.</summary>
     public bool Close() => Interlocked.Or(ref _state, Closed) == 0;
 }

@@ -1,37 +1,37 @@
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Decides which connections of one peer are dead while all of them are asked, again and again, whether anybody is there. Silence alone is
-/// no proof, because the peer or this process may be busy: a connection is dead when the same peer answers on another one meanwhile.
+/// Detects dead connections to one peer while all its connections are probed repeatedly. A missing response is not enough, because the peer or this process may
+/// be busy. A connection is dead only if the peer responds on another connection in the meantime.
 /// </summary>
-/// <typeparam name="T">A connection.</typeparam>
+/// <typeparam name="T">The connection type.</typeparam>
 internal sealed class SilenceRule<T>
     where T : notnull
 {
-    /// <summary>Between two looks. What was asked at one look should be answered at the next.</summary>
+    /// <summary>The interval between checks. A probe sent at one check should have a response by the next.</summary>
     public static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Looks at which a connection was silent and another one of the peer was not, until it counts as dead.</summary>
+    /// <summary>The number of checks after which a connection is dead if it stayed unresponsive while another connection to the peer responded.</summary>
     public const int LooksUntilDead = 10;
 
-    /// <summary>Looks at which all were silent, until the peer is dialed anew.</summary>
+    /// <summary>The number of checks with all connections unresponsive after which the peer is redialed.</summary>
     public const int LooksUntilDial = 4;
 
-    /// <summary>Looks between two such dials.</summary>
+    /// <summary>The number of checks between redials.</summary>
     public const int LooksBetweenDials = 8;
 
     private readonly Dictionary<T, int> _strikes = [];
     private int _allSilent;
 
-    /// <summary>What follows from a look.</summary>
-    /// <param name="Dead">Connections to give up.</param>
-    /// <param name="Dial">True when another way to the peer should be tried.</param>
-    /// <param name="Done">True when all others answered: there is nothing more to ask.</param>
+    /// <summary>The result of a check.</summary>
+    /// <param name="Dead">The connections to abort.</param>
+    /// <param name="Dial">Whether the peer should be redialed.</param>
+    /// <param name="Done">Whether all remaining connections responded, so that probing can stop.</param>
     public readonly record struct Verdict(IReadOnlyList<T> Dead, bool Dial, bool Done);
 
-    /// <summary>Looks at the peer's connections.</summary>
-    /// <param name="connections">All of them, and whether nothing came since they were asked.</param>
-    /// <param name="sinceLast">How long ago the last look was, or the first question.</param>
+    /// <summary>Checks the peer's connections.</summary>
+    /// <param name="connections">All connections to the peer, each with a flag that is true if nothing was received since its probe.</param>
+    /// <param name="sinceLast">The time since the previous check, or since the first probe.</param>
     public Verdict Look(IReadOnlyCollection<(T Connection, bool Silent)> connections, TimeSpan sinceLast)
     {
         var silent = connections.Count(c => c.Silent);
@@ -43,7 +43,7 @@ internal sealed class SilenceRule<T>
 
         if (sinceLast > 2 * Step)
         {
-            // This process stood still: answers may be here that it has not read yet.
+            // This process was paused, so responses may have arrived that it has not read yet.
             return new Verdict([], Dial: false, Done: false);
         }
 

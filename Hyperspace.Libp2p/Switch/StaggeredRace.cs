@@ -1,18 +1,18 @@
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Tries several ways to one end (after RFC 8305, Happy Eyeballs): the next starts when the last one failed, or did not succeed within a
-/// while; the first that succeeds ends the others.
+/// Races several attempts with staggered starts, based on Happy Eyeballs (RFC 8305). The next attempt starts when an attempt fails or the stagger delay
+/// elapses. The first success cancels the remaining attempts.
 /// </summary>
 internal static class StaggeredRace
 {
-    /// <summary>Runs the race.</summary>
-    /// <param name="attempts">What to try, in order; each ends soon after its token is cancelled.</param>
-    /// <param name="stagger">How long an attempt runs alone.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="discard">Takes what an attempt brought after another had won.</param>
-    /// <param name="cancellationToken">Ends all attempts.</param>
-    /// <exception cref="IOException">All failed; the message has each one's.</exception>
+    /// <summary>Runs the attempts and returns the first successful result.</summary>
+    /// <param name="attempts">The attempts, in order. Each must finish promptly after its token is canceled.</param>
+    /// <param name="stagger">The delay before the next attempt starts.</param>
+    /// <param name="time">The time provider.</param>
+    /// <param name="discard">Disposes the result of an attempt that succeeds after the race was won.</param>
+    /// <param name="cancellationToken">Cancels all attempts.</param>
+    /// <exception cref="IOException">All attempts failed. The message includes each attempt's error.</exception>
     public static async Task<T> RunAsync<T>(
         IReadOnlyList<Func<CancellationToken, Task<T>>> attempts,
         TimeSpan stagger,

@@ -1,100 +1,104 @@
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>How many connections a peer has, takes and dials, and how long each step of one may take.</summary>
+/// <summary>The switch's connection limits, dial limits and timeouts.</summary>
 public static class SwitchLimits
 {
-    /// <summary>Connections at once: each holds a socket and buffers. More are closed after the upgrade.</summary>
+    /// <summary>The maximum number of open connections. Each holds a socket and buffers. Further connections are closed after the upgrade.</summary>
     public const int MaxConnections = 1024;
 
     /// <summary>
-    /// With more connections than this the least valuable ones are closed; well below <see cref="MaxConnections"/>, so that newcomers find room.
+    /// The connection count above which the lowest-value connections are trimmed. Set well below <see cref="MaxConnections"/> to leave capacity for new peers.
     /// </summary>
     public const int HighWater = 768;
 
     /// <summary>
-    /// How many connections trimming leaves, if so many may be closed: enough below <see cref="HighWater"/> that it is not done for every newcomer.
+    /// The connection count that trimming aims for. Set far enough below <see cref="HighWater"/> that trimming does not run for every new connection.
     /// </summary>
     public const int LowWater = 640;
 
-    /// <summary>
-    /// Connections with one peer at once: two peers that dial each other at the same moment need two, and each address that is tried may add one.
-    /// </summary>
+    /// <summary>The maximum number of open connections per peer. A simultaneous dial needs two, and each dialed address can add another.</summary>
     public const int MaxConnectionsPerPeer = 8;
 
     /// <summary>
-    /// Inbound connections at once from one IPv4 address or IPv6 /64: room for an office behind one address, while one host cannot fill the table.
+    /// The maximum number of inbound connections per IPv4 address or IPv6 /64. This is enough for an office behind one address, but stops one host from filling
+    /// the connection table.
     /// </summary>
     public const int MaxConnectionsPerIp = 32;
 
-    /// <summary>Inbound connections that are being upgraded at once: each costs a handshake before its peer is known. More are closed at once.</summary>
+    /// <summary>
+    /// The maximum number of concurrent inbound upgrades. Each requires a handshake before the peer is authenticated. Further connections are closed
+    /// immediately.
+    /// </summary>
     public const int MaxInboundUpgrades = 64;
 
-    /// <summary>The same for one IPv4 address or IPv6 /64: silent sockets of one host leave the others theirs.</summary>
+    /// <summary>
+    /// The maximum number of concurrent inbound upgrades per IPv4 address or IPv6 /64, so that one host's idle sockets cannot block other hosts.
+    /// </summary>
     public const int MaxInboundUpgradesPerIp = 8;
 
     /// <summary>
-    /// Inbound connections that are taken per second on average, bursts of twice as many allowed: each costs key agreements and a signature before
-    /// its peer is known.
+    /// The maximum average number of inbound upgrades per second. The burst size is twice this value. Each upgrade requires key agreements and a signature
+    /// before the peer is authenticated.
     /// </summary>
     public const int InboundUpgradesPerSecond = 200;
 
-    /// <summary>The same for one IPv4 address or IPv6 /64.</summary>
+    /// <summary>The maximum average number of inbound upgrades per second per IPv4 address or IPv6 /64.</summary>
     public const int InboundUpgradesPerSecondPerIp = 20;
 
-    /// <summary>Dials under way at once: each holds a socket. More wait for up to <see cref="ConnectTimeout"/>.</summary>
+    /// <summary>The maximum number of concurrent dials. Each holds a socket. Further dials wait for up to <see cref="ConnectTimeout"/>.</summary>
     public const int MaxDials = 64;
 
-    /// <summary>Addresses of one peer that are tried when it has to be reached: whoever names many cannot make this peer dial them all.</summary>
+    /// <summary>The maximum number of addresses tried when dialing a peer, so that an attacker cannot trigger many dials by reporting many addresses.</summary>
     public const int MaxAddressesPerDial = 8;
 
-    /// <summary>Addresses whose last failure is remembered, for diagnosis; the oldest is forgotten first.</summary>
+    /// <summary>The maximum number of addresses whose latest dial failure is stored for diagnostics. The oldest failure is evicted first.</summary>
     public const int MaxDialFailures = 256;
 
-    /// <summary>For the whole upgrade, security and muxer: a few round trips over the slowest links.</summary>
+    /// <summary>The timeout for the whole connection upgrade (security and muxer). Allows a few round trips on the slowest links.</summary>
     public static readonly TimeSpan UpgradeTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>For the TCP connect of one address: one lost packet is sent again within it.</summary>
+    /// <summary>The timeout for a TCP connect to one address. Allows one lost packet to be retransmitted.</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>For agreeing on a protocol on a stream.</summary>
+    /// <summary>The timeout for negotiating a stream's protocol.</summary>
     public static readonly TimeSpan NegotiationTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>For asking a new connection's peer to identify itself.</summary>
+    /// <summary>The timeout for Identify on a new connection.</summary>
     public static readonly TimeSpan IdentifyTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Peers whose addresses and protocols are remembered; the longest unused, unconnected one is forgotten first.</summary>
+    /// <summary>The maximum number of peers in the peer store. The least recently used disconnected peer is evicted first.</summary>
     public const int MaxKnownPeers = 8192;
 
-    /// <summary>Addresses that are remembered per peer; the least sure go first.</summary>
+    /// <summary>The maximum number of addresses stored per peer. The addresses with the lowest confidence are evicted first.</summary>
     public const int MaxAddressesPerPeer = 16;
 
-    /// <summary>Streams of Identify and Identify Push, each, that one peer may have open: it needs one.</summary>
+    /// <summary>The maximum number of inbound streams per peer for Identify, and separately for Identify push. A peer needs only one.</summary>
     public const int IdentifyStreams = 4;
 
-    /// <summary>Streams of Ping that one peer may have open, as the specification says.</summary>
+    /// <summary>The maximum number of inbound ping streams per peer, as set by the specification.</summary>
     public const int PingStreams = 2;
 
-    /// <summary>Streams of Echo that one peer may have open: it is there to test many at once.</summary>
+    /// <summary>The maximum number of inbound echo streams per peer. Echo is used to test many concurrent streams.</summary>
     public const int EchoStreams = 32;
 
-    /// <summary>Streams of Perf that one peer may have open: each takes as much of the link as it gets.</summary>
+    /// <summary>The maximum number of inbound perf streams per peer. Each can saturate the link.</summary>
     public const int PerfStreams = 2;
 
-    /// <summary>Longest message of Identify, in bytes: it is held whole.</summary>
+    /// <summary>The maximum size of an Identify message, in bytes. The message is buffered in full.</summary>
     public const int IdentifyBytes = 64 * 1024;
 
-    /// <summary>Addresses that are read from a message of Identify; further ones are ignored.</summary>
+    /// <summary>The maximum number of addresses read from an Identify message. Further addresses are ignored.</summary>
     public const int IdentifyAddresses = 64;
 
-    /// <summary>Protocols that are read from a message of Identify; further ones are ignored.</summary>
+    /// <summary>The maximum number of protocols read from an Identify message. Further protocols are ignored.</summary>
     public const int IdentifyProtocols = 256;
 
-    /// <summary>Longest name of a protocol that is negotiated, in bytes with its newline.</summary>
+    /// <summary>The maximum length of a protocol id in multistream-select, in bytes, including its newline.</summary>
     public const int MultistreamBytes = 1024;
 
-    /// <summary>Protocols that a remote may propose for one stream before it is given up.</summary>
+    /// <summary>The maximum number of protocols that a remote peer may propose for one stream before negotiation is aborted.</summary>
     public const int MultistreamProposals = 64;
 
-    /// <summary>Longest HTTP head that begins a WebSocket, in bytes.</summary>
+    /// <summary>The maximum size of the HTTP head in a WebSocket handshake, in bytes.</summary>
     public const int HttpHeadBytes = 8 * 1024;
 }

@@ -3,14 +3,14 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <summary>
-/// Tells observers of peers coming and going, one call at a time and in order: under one lock it compares what each
-/// peer's state is with what was told last.
+/// Notifies observers of peer connections and disconnections, one call at a time and in order. Under a single lock, each peer's current state is compared with
+/// the state last reported.
 /// </summary>
-/// <param name="epochOf">Since when a peer is connected; 0: it is not.</param>
-/// <param name="find">What is known of a peer.</param>
-/// <param name="came">Called with a peer that is told to have come, and how many are there.</param>
-/// <param name="went">Called with a peer that is told to have gone, why, and how many are there.</param>
-/// <param name="logger">Receives bugs of observers.</param>
+/// <param name="epochOf">Returns a peer's connection epoch, or 0 if it is not connected.</param>
+/// <param name="find">Returns a peer's peer store entry.</param>
+/// <param name="came">Called when a peer is reported as connected, with the number of connected peers.</param>
+/// <param name="went">Called when a peer is reported as disconnected, with the reason and the number of connected peers.</param>
+/// <param name="logger">The logger for exceptions thrown by observers.</param>
 internal sealed class SwitchObservers(
     Func<PeerId, long> epochOf,
     Func<PeerId, PeerRecord?> find,
@@ -41,7 +41,7 @@ internal sealed class SwitchObservers(
         return new Registration(this, observer);
     }
 
-    /// <summary>Identify told something on a connection of that epoch.</summary>
+    /// <summary>Handles an Identify result from a connection with the given epoch.</summary>
     public void Identified(PeerRecord record, long epoch, bool changed)
     {
         lock (_gate)
@@ -63,11 +63,11 @@ internal sealed class SwitchObservers(
                 return;
             }
 
-            Refresh(record.Peer, "another connection took its place");
+            Refresh(record.Peer, "replaced by another connection");
         }
     }
 
-    /// <summary>A connection to the peer ended.</summary>
+    /// <summary>Reports any change in a peer's connection state, for example after a connection closes.</summary>
     public void Refresh(PeerId peer, string reason)
     {
         lock (_gate)
@@ -109,7 +109,7 @@ internal sealed class SwitchObservers(
         }
         catch (Exception e)
         {
-            // One observer's bug must not keep the news from the others.
+            // An exception in one observer must not prevent notification of the rest.
             logger.LogError(e, "A switch observer failed");
         }
     }

@@ -6,34 +6,35 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>How a <see cref="Libp2pSwitch"/> is set up.</summary>
+/// <summary>Options for <see cref="Libp2pSwitch"/>.</summary>
 public sealed record SwitchOptions
 {
-    /// <summary>This peer's identity; the switch does not dispose it.</summary>
+    /// <summary>This peer's identity key pair. The switch does not dispose it.</summary>
     public required KeyPair KeyPair { get; init; }
 
     /// <summary>
-    /// Where to listen, <c>/ip4/…/tcp/…</c> or <c>/ip6/…/tcp/…</c>, with <c>/ws</c> behind it for WebSocket (browsers); port 0 picks a free
-    /// one. Empty: dial only.
+    /// The addresses to listen on: <c>/ip4/…/tcp/…</c> or <c>/ip6/…/tcp/…</c>, followed by <c>/ws</c> for WebSocket (browsers). Port 0 selects a free port. If
+    /// empty, the switch only dials.
     /// </summary>
     public IReadOnlyList<Multiaddr> ListenAddresses { get; init; } = [];
 
-    /// <summary>Addresses that others are told besides those that are listened on: where a router or a proxy forwards from, for instance.</summary>
+    /// <summary>The addresses to announce in addition to the listen addresses, such as a forwarded address on a router or proxy.</summary>
     public IReadOnlyList<Multiaddr> AnnounceAddresses { get; init; } = [];
 
-    /// <summary>What Identify tells others that this peer runs.</summary>
+    /// <summary>The agent version that Identify reports to other peers.</summary>
     public string AgentVersion { get; init; } = "hyperspace/0.1.0";
 
     /// <summary>
-    /// Protocols whose streams are used before the remote has agreed, when it has agreed to another one on the same connection: that saves a round trip. Only
-    /// for those of which every implementation takes what comes with the proposal; js-libp2p 3 does not always.
+    /// The protocols that use optimistic negotiation, which saves a round trip. Once the remote peer has accepted such a protocol on a connection, later
+    /// streams send data without waiting for confirmation. List a protocol only if all its implementations accept data sent with the proposal; js-libp2p 3 does
+    /// not always do so.
     /// </summary>
     public IReadOnlySet<string> PromptProtocols { get; init; } = new HashSet<string>();
 
-    /// <summary>The clock.</summary>
+    /// <summary>The time provider.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
-    /// <summary>Where to log.</summary>
+    /// <summary>The logger factory.</summary>
     public ILoggerFactory LoggerFactory { get; init; } = NullLoggerFactory.Instance;
 
     /// <inheritdoc cref="SwitchLimits.MaxConnections"/>
@@ -45,10 +46,10 @@ public sealed record SwitchOptions
     /// <inheritdoc cref="SwitchLimits.LowWater"/>
     public int LowWater { get; init; } = SwitchLimits.LowWater;
 
-    /// <summary>How long a connection is not trimmed after it came up: protocols need some seconds to show what it is worth.</summary>
+    /// <summary>The time for which a new connection is exempt from trimming. Protocols need a few seconds to tag the peer.</summary>
     public TimeSpan ConnectionGrace { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>How often it is looked whether there are too many connections.</summary>
+    /// <summary>The interval between checks for too many connections.</summary>
     public TimeSpan TrimInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <inheritdoc cref="SwitchLimits.MaxConnectionsPerPeer"/>
@@ -69,7 +70,7 @@ public sealed record SwitchOptions
     /// <inheritdoc cref="SwitchLimits.InboundUpgradesPerSecondPerIp"/>
     public int InboundUpgradesPerSecondPerIp { get; init; } = SwitchLimits.InboundUpgradesPerSecondPerIp;
 
-    /// <summary>Networks that the limits per IP do not count: this machine by default, where proxies, clusters and tests come from.</summary>
+    /// <summary>The networks that are exempt from the per-IP limits. Defaults to loopback, which proxies, clusters and tests connect from.</summary>
     public IReadOnlyList<IPNetwork> ExemptNetworks { get; init; } = [IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("::1/128")];
 
     /// <inheritdoc cref="SwitchLimits.MaxDials"/>
@@ -78,16 +79,16 @@ public sealed record SwitchOptions
     /// <inheritdoc cref="SwitchLimits.MaxAddressesPerDial"/>
     public int MaxAddressesPerDial { get; init; } = SwitchLimits.MaxAddressesPerDial;
 
-    /// <summary>How long an address of a peer is dialed alone before the next one is tried beside it (RFC 8305 recommends 250 ms).</summary>
+    /// <summary>The delay before a peer's next address is dialed in parallel (RFC 8305 recommends 250 ms).</summary>
     public TimeSpan DialStagger { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// How long an address that failed is left alone after its first failure; each further one doubles it. Half to the whole of it is drawn at
-    /// random. <see cref="ISwitch.DialAsync"/> does not wait, and any connection with the peer ends it.
+    /// The backoff after the first failed dial to an address. The backoff doubles with each further failure and is jittered to between 50% and 100%.
+    /// <see cref="ISwitch.DialAsync"/> ignores the backoff, and any connection with the peer clears it.
     /// </summary>
     public TimeSpan DialBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest that <see cref="DialBackoff"/> becomes.</summary>
+    /// <summary>The maximum value that <see cref="DialBackoff"/> grows to.</summary>
     public TimeSpan MaxDialBackoff { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <inheritdoc cref="SwitchLimits.MaxDialFailures"/>
@@ -108,12 +109,12 @@ public sealed record SwitchOptions
     /// <inheritdoc cref="SwitchLimits.MaxKnownPeers"/>
     public int MaxKnownPeers { get; init; } = SwitchLimits.MaxKnownPeers;
 
-    /// <summary>How long an address is remembered after it was last seen, while its peer is not connected.</summary>
+    /// <summary>The time for which a disconnected peer's address is retained after it was last seen.</summary>
     public TimeSpan AddressTtl { get; init; } = TimeSpan.FromHours(24);
 
     /// <inheritdoc cref="SwitchLimits.MaxAddressesPerPeer"/>
     public int MaxAddressesPerPeer { get; init; } = SwitchLimits.MaxAddressesPerPeer;
 
-    /// <summary>Offers the muxer in the Noise handshake, which saves a round trip.</summary>
+    /// <summary>Whether to negotiate the muxer in the Noise handshake, which saves a round trip.</summary>
     public bool EarlyMuxer { get; init; } = true;
 }

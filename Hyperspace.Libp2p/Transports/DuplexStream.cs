@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Transports;
 
-/// <summary>What streams over something that is no file have in common: no position, and asynchronous calls only.</summary>
+/// <summary>The base class for network streams that cannot seek and support only asynchronous reads and writes.</summary>
 internal abstract class DuplexStream : Stream
 {
     /// <inheritdoc/>
@@ -37,10 +37,10 @@ internal abstract class DuplexStream : Stream
         WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <inheritdoc/>
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException("Read asynchronously.");
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException("Synchronous reads are not supported. Use ReadAsync.");
 
     /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException("Write asynchronously.");
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException("Synchronous writes are not supported. Use WriteAsync.");
 
     /// <inheritdoc/>
     public override void Flush() { }
@@ -55,7 +55,7 @@ internal abstract class DuplexStream : Stream
     public override void SetLength(long value) => throw new NotSupportedException();
 }
 
-/// <summary>A stream whose first bytes were read already.</summary>
+/// <summary>A stream that replays bytes that were already read from an inner stream, then continues with that stream.</summary>
 internal sealed class PrefixedStream(ReadOnlyMemory<byte> first, Stream rest) : DuplexStream
 {
     private ReadOnlyMemory<byte> _first = first;

@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Libp2p.Transports;
 
-/// <summary>The first line and the header fields of an HTTP/1.1 message (RFC 9112), as far as an upgrade needs them.</summary>
+/// <summary>The start line and header fields of an HTTP/1.1 message (RFC 9112). Supports only the features that a WebSocket upgrade needs.</summary>
 internal sealed class HttpHead
 {
     private readonly List<(string Name, string Value)> _fields = [];
@@ -13,7 +13,7 @@ internal sealed class HttpHead
     /// <summary>The request line or the status line.</summary>
     public string FirstLine { get; }
 
-    /// <summary>Reads a head, the empty line at its end included; null when it is none.</summary>
+    /// <summary>Parses an HTTP head, including its terminating empty line. Returns null if it is invalid.</summary>
     public static HttpHead? Parse(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length > SwitchLimits.HttpHeadBytes || !bytes.EndsWith("\r\n\r\n"u8) || bytes.ContainsAnyExceptInRange((byte)'\t', (byte)'~'))
@@ -37,22 +37,22 @@ internal sealed class HttpHead
         return head;
     }
 
-    /// <summary>A field's value when it stands there exactly once.</summary>
+    /// <summary>Returns a header field's value, or null unless the field occurs exactly once.</summary>
     public string? Single(string name)
     {
         var values = _fields.Where(f => f.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(f => f.Value).Take(2).ToArray();
         return values is [var only] ? only : null;
     }
 
-    /// <summary>True when one of a field's comma-separated values is <paramref name="token"/>.</summary>
+    /// <summary>Returns whether a header field's comma-separated values include <paramref name="token"/>.</summary>
     public bool Has(string name, string token) =>
         _fields
             .Where(f => f.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             .SelectMany(f => f.Value.Split(',', StringSplitOptions.TrimEntries))
             .Contains(token, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Reads from a stream up to the empty line, and returns what came behind it as well.</summary>
-    /// <exception cref="IOException">The stream ended before, or the head is longer than <see cref="SwitchLimits.HttpHeadBytes"/>.</exception>
+    /// <summary>Reads an HTTP head up to its empty line. Also returns any bytes that were read after the head.</summary>
+    /// <exception cref="IOException">The stream ended early, or the head exceeds <see cref="SwitchLimits.HttpHeadBytes"/>.</exception>
     public static async Task<(byte[] Head, byte[] Behind)> ReadAsync(Stream stream, CancellationToken cancellationToken)
     {
         var buffer = new byte[SwitchLimits.HttpHeadBytes];
@@ -63,8 +63,8 @@ internal sealed class HttpHead
             {
                 throw new IOException(
                     length == buffer.Length
-                        ? $"An HTTP head is longer than {SwitchLimits.HttpHeadBytes} bytes."
-                        : "The remote closed the connection in the middle of an HTTP head."
+                        ? $"The HTTP headers exceed the maximum of {SwitchLimits.HttpHeadBytes} bytes."
+                        : "The remote peer closed the connection before the HTTP headers were complete."
                 );
             }
 

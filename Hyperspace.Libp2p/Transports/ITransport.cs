@@ -2,48 +2,48 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Transports;
 
-/// <summary>Bytes to and from another host, before anything is secured.</summary>
-/// <param name="Stream">The bytes; whoever holds the connection disposes it.</param>
-/// <param name="RemoteAddress">Where the other end is, without a trailing <c>/p2p</c>.</param>
-/// <param name="Limited">True when a relay bounds the connection in bytes and time; only protocols that ask for it run there.</param>
+/// <summary>A transport connection to another host, before the security upgrade.</summary>
+/// <param name="Stream">The byte stream. The owner of the connection must dispose it.</param>
+/// <param name="RemoteAddress">The remote address, without a trailing <c>/p2p</c>.</param>
+/// <param name="Limited">Whether a relay limits the connection's data and duration. Only protocols that opt in can run over a limited connection.</param>
 internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, bool Limited = false)
 {
     /// <summary>
-    /// What the two ends exchange before <see cref="Stream"/> carries bytes, if anything; it gives the stream to go on with,
-    /// which owns the first. It runs within the upgrade's time-out, so that a slow client does not hold up the listener.
+    /// The transport handshake to run before <see cref="Stream"/> carries data, or null if there is none. The handshake returns a new stream that owns the
+    /// original stream. It runs within the upgrade timeout, so a slow client does not block the listener.
     /// </summary>
     public Func<CancellationToken, Task<Stream>>? Handshake { get; init; }
 }
 
-/// <summary>Takes connections at an address.</summary>
+/// <summary>Accepts inbound connections on an address.</summary>
 internal interface ITransportListener : IAsyncDisposable
 {
     /// <summary>
-    /// Where others reach this listener now, with real ports, without a trailing <c>/p2p</c>. When they change, call
-    /// <see cref="Switch.Libp2pSwitch.AddressesChanged"/>.
+    /// The listener's current addresses, with bound ports and without a trailing <c>/p2p</c>. Implementations call
+    /// <see cref="Switch.Libp2pSwitch.AddressesChanged"/> when they change.
     /// </summary>
     IReadOnlyList<Multiaddr> Addresses { get; }
 
     /// <summary>Waits for the next connection.</summary>
-    /// <exception cref="IOException">This time it failed; asking again may work.</exception>
-    /// <exception cref="ObjectDisposedException">The listener is closed, or ended by itself (a relay's reservation ran out).</exception>
+    /// <exception cref="IOException">Accepting failed. A retry may succeed.</exception>
+    /// <exception cref="ObjectDisposedException">The listener was closed or has stopped, for example because its relay reservation expired.</exception>
     ValueTask<RawConnection> AcceptAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>A way to connect hosts (libp2p: transport). The switch upgrades what it brings.</summary>
+/// <summary>A libp2p transport, which creates raw connections between hosts. The switch upgrades these connections.</summary>
 internal interface ITransport
 {
-    /// <summary>True for addresses that <see cref="DialAsync"/> understands, with or without a trailing <c>/p2p</c>.</summary>
+    /// <summary>Returns whether <see cref="DialAsync"/> supports the address, with or without a trailing <c>/p2p</c>.</summary>
     bool CanDial(Multiaddr address);
 
-    /// <summary>True for addresses that <see cref="ListenAsync"/> understands.</summary>
+    /// <summary>Returns whether <see cref="ListenAsync"/> supports the address.</summary>
     bool CanListen(Multiaddr address);
 
-    /// <summary>Connects; the caller sets the time limit.</summary>
-    /// <exception cref="IOException">Nobody answered there, or what answered was not this transport's protocol.</exception>
+    /// <summary>Connects to an address. The caller is responsible for the timeout.</summary>
+    /// <exception cref="IOException">The connection failed, or the remote endpoint does not use this transport's protocol.</exception>
     Task<RawConnection> DialAsync(Multiaddr address, CancellationToken cancellationToken);
 
-    /// <summary>Listens.</summary>
-    /// <exception cref="IOException">The address is taken, or not one that can be listened on here.</exception>
+    /// <summary>Starts listening on an address.</summary>
+    /// <exception cref="IOException">The address is in use or cannot be bound on this machine.</exception>
     Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken);
 }

@@ -3,7 +3,7 @@ using System.Net.NetworkInformation;
 
 namespace Hyperspace.Libp2p.Transports;
 
-/// <summary>The addresses of this machine's interfaces: looked up once, and again when the system says that they have changed.</summary>
+/// <summary>Caches the IP addresses of this machine's network interfaces. The cache is refreshed after the operating system reports a change.</summary>
 internal static class LocalAddresses
 {
     private static int _changes;
@@ -11,12 +11,12 @@ internal static class LocalAddresses
 
     static LocalAddresses() => NetworkChange.NetworkAddressChanged += (_, _) => Interlocked.Increment(ref _changes);
 
-    /// <summary>All of them, of interfaces that are up.</summary>
+    /// <summary>The addresses of all active interfaces.</summary>
     public static IReadOnlyList<IPAddress> All
     {
         get
         {
-            // Read before the addresses: a change during the look-up makes its result old.
+            // Read the counter before the addresses, so that a change during the lookup invalidates the result.
             var changes = Volatile.Read(ref _changes);
             if (_known is not { } known || known.Changes != changes)
             {

@@ -5,25 +5,25 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Transports;
 
-/// <summary>TCP sockets for the first two components of multiaddrs, which say the host and the port.</summary>
+/// <summary>Creates TCP sockets from the host and port in the first two components of a multiaddr.</summary>
 internal static class TcpSockets
 {
     private const int Backlog = 512;
 
-    /// <summary>True when the address begins with <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c>.</summary>
+    /// <summary>Returns whether the address begins with <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c>.</summary>
     public static bool IsHostAndPort(Multiaddr address) =>
         address.Components is [{ Protocol: "ip4" or "ip6" or "dns" or "dns4" or "dns6" }, { Protocol: "tcp" }, ..];
 
-    /// <summary>True when the address begins with <c>/ip4|ip6/…/tcp/…</c>.</summary>
+    /// <summary>Returns whether the address begins with <c>/ip4|ip6/…/tcp/…</c>.</summary>
     public static bool IsEndpoint(Multiaddr address) => address.Components is [{ Protocol: "ip4" or "ip6" }, { Protocol: "tcp" }, ..];
 
-    /// <summary>Connects.</summary>
-    /// <exception cref="IOException">Nobody answered there, or the name has no address.</exception>
+    /// <summary>Resolves the host and opens a TCP connection.</summary>
+    /// <exception cref="IOException">The connection failed, or the host name could not be resolved.</exception>
     public static async Task<Socket> ConnectAsync(Multiaddr address, CancellationToken cancellationToken)
     {
         if (!IsHostAndPort(address))
         {
-            throw new IOException($"'{address}' does not begin with a host and a TCP port.");
+            throw new IOException($"Invalid address '{address}': expected a host followed by a TCP port.");
         }
 
         var host = address.Components[0].Value!;
@@ -63,20 +63,20 @@ internal static class TcpSockets
             socket?.Dispose();
             if (e is SocketException)
             {
-                throw new IOException($"No connection to {address}: {e.Message}", e);
+                throw new IOException($"Failed to connect to {address}: {e.Message}", e);
             }
 
             throw;
         }
     }
 
-    /// <summary>Binds and listens.</summary>
-    /// <exception cref="IOException">The address is taken or not this machine's, or does not begin with an IP address and a TCP port.</exception>
+    /// <summary>Binds a socket to the address and starts listening.</summary>
+    /// <exception cref="IOException">The address is in use, is not local, or does not begin with an IP address and a TCP port.</exception>
     public static Socket Listen(Multiaddr address)
     {
         if (!IsEndpoint(address))
         {
-            throw new IOException($"'{address}' does not begin with an IP address and a TCP port.");
+            throw new IOException($"Invalid listen address '{address}': expected an IP address followed by a TCP port.");
         }
 
         var endpoint = new IPEndPoint(IPAddress.Parse(address.Components[0].Value!), int.Parse(address.Components[1].Value!, CultureInfo.InvariantCulture));
@@ -99,8 +99,8 @@ internal static class TcpSockets
         }
     }
 
-    /// <summary>Takes the next connection that is still there when it is taken.</summary>
-    /// <exception cref="IOException">Out of file handles, for instance.</exception>
+    /// <summary>Accepts the next connection, skipping connections that have already closed.</summary>
+    /// <exception cref="IOException">Accepting failed, for example because the process ran out of file handles.</exception>
     /// <exception cref="ObjectDisposedException">The listener was closed.</exception>
     public static async ValueTask<(Socket Socket, IPEndPoint Remote)> AcceptAsync(Socket listener, CancellationToken cancellationToken)
     {
@@ -114,7 +114,7 @@ internal static class TcpSockets
             catch (SocketException e)
             {
                 ObjectDisposedException.ThrowIf(listener.SafeHandle.IsClosed, listener);
-                throw new IOException($"Accepting a connection failed: {e.Message}", e);
+                throw new IOException($"Failed to accept a connection: {e.Message}", e);
             }
 
             try
@@ -124,13 +124,13 @@ internal static class TcpSockets
             }
             catch (SocketException)
             {
-                // It was gone before it was taken; that says nothing of the listener.
+                // The connection closed before it was accepted. The listener is unaffected.
                 accepted.Dispose();
             }
         }
     }
 
-    /// <summary>Where a socket that listens at an endpoint is reached now: for the wildcard, at each of the interfaces' addresses.</summary>
+    /// <summary>Returns the endpoints at which a listening socket is reachable. A wildcard address expands to the address of each interface.</summary>
     public static IEnumerable<IPEndPoint> Reached(IPEndPoint endpoint) =>
         endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any)
             ? LocalAddresses.All.Where(a => a.AddressFamily == endpoint.AddressFamily && !a.IsIPv6LinkLocal).Select(a => new IPEndPoint(a, endpoint.Port))

@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Transports;
 
-/// <summary>Plain TCP: <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> to dial, the IP forms to listen.</summary>
+/// <summary>The TCP transport. Dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> addresses and listens on the ip4 and ip6 forms.</summary>
 internal sealed class TcpTransport : ITransport
 {
     /// <inheritdoc/>

@@ -3,11 +3,11 @@ using System.Runtime.CompilerServices;
 
 namespace Hyperspace.Libp2p.Transports;
 
-/// <summary>A WebSocket's binary messages as one stream of bytes (libp2p/specs websockets): where a message ends means nothing.</summary>
+/// <summary>Exposes a WebSocket's binary messages as a byte stream, ignoring message boundaries (libp2p/specs websockets).</summary>
 internal sealed class WebSocketStream(WebSocket socket) : DuplexStream
 {
     /// <inheritdoc/>
-    /// <exception cref="IOException">The WebSocket broke, or a text message came.</exception>
+    /// <exception cref="IOException">The WebSocket failed, or a text message was received.</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -21,7 +21,7 @@ internal sealed class WebSocketStream(WebSocket socket) : DuplexStream
                     case WebSocketMessageType.Close:
                         return 0;
                     case WebSocketMessageType.Text:
-                        throw new IOException("The remote sent a text message over the WebSocket; libp2p sends binary ones.");
+                        throw new IOException("The remote peer sent a WebSocket text message; libp2p requires binary messages.");
                     case WebSocketMessageType.Binary when received.Count > 0 || buffer.IsEmpty:
                         return received.Count;
                 }
@@ -29,12 +29,12 @@ internal sealed class WebSocketStream(WebSocket socket) : DuplexStream
         }
         catch (WebSocketException e)
         {
-            throw new IOException($"The WebSocket broke: {e.Message}", e);
+            throw new IOException($"The WebSocket connection failed: {e.Message}", e);
         }
     }
 
     /// <inheritdoc/>
-    /// <exception cref="IOException">The WebSocket broke.</exception>
+    /// <exception cref="IOException">The WebSocket failed.</exception>
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         try
@@ -43,8 +43,8 @@ internal sealed class WebSocketStream(WebSocket socket) : DuplexStream
         }
         catch (Exception e) when (e is WebSocketException or InvalidOperationException and not ObjectDisposedException)
         {
-            // Invalid: the remote has closed it.
-            throw new IOException($"The WebSocket broke: {e.Message}", e);
+            // InvalidOperationException means that the remote peer has closed the WebSocket.
+            throw new IOException($"The WebSocket connection failed: {e.Message}", e);
         }
     }
 

@@ -7,10 +7,10 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Libp2p.Transports;
 
 /// <summary>
-/// WebSocket (libp2p/specs websockets): <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…/ws</c> to dial, and <c>/wss</c> or <c>/tls/ws</c> in its place;
-/// the plain IP forms to listen. It does not listen with TLS: that takes a certificate, and a proxy in front that has one.
+/// The WebSocket transport (libp2p/specs websockets). Dials <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c> followed by <c>/ws</c>, <c>/wss</c> or <c>/tls/ws</c>.
+/// Listens only on IP addresses without TLS. To accept TLS, use a reverse proxy that has a certificate.
 /// </summary>
-/// <param name="trust">Judges a TLS server's certificate; null: as the system does.</param>
+/// <param name="trust">Validates the TLS server certificate, or null to use the system's validation.</param>
 internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? trust = null) : ITransport
 {
     /// <inheritdoc/>
@@ -44,7 +44,7 @@ internal sealed class WebSocketTransport(RemoteCertificateValidationCallback? tr
             await stream.DisposeAsync().ConfigureAwait(false);
             if (e is AuthenticationException)
             {
-                throw new IOException($"No TLS with {address}: {e.Message}", e);
+                throw new IOException($"TLS handshake with {address} failed: {e.Message}", e);
             }
 
             throw;

@@ -6,20 +6,20 @@ using System.Text;
 namespace Hyperspace.Libp2p.Transports;
 
 /// <summary>
-/// The HTTP exchange that opens a WebSocket (RFC 6455, section 4), both sides. What comes after it is the platform's:
+/// Implements the client and server sides of the WebSocket opening handshake (RFC 6455, section 4). Framing is handled by
 /// <see cref="WebSocket.CreateFromStream(Stream, WebSocketCreationOptions)"/>.
 /// </summary>
-/// <remarks>Any Origin may connect: peers prove who they are by Noise, not by the page that they run in.</remarks>
+/// <remarks>Any Origin is accepted, because peers are authenticated by Noise and not by the page that they run in.</remarks>
 internal static class WebSocketUpgrade
 {
     private const string Magic = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
     private const int KeyLength = 16;
 
-    /// <summary>Asks for a WebSocket and gives its bytes.</summary>
-    /// <param name="transport">The connection; it is owned by what is returned.</param>
-    /// <param name="host">The Host field: name or address, and port.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="IOException">The server refused, or does not speak WebSocket.</exception>
+    /// <summary>Runs the client handshake and returns the WebSocket as a byte stream.</summary>
+    /// <param name="transport">The connection. The returned stream takes ownership of it.</param>
+    /// <param name="host">The value of the Host header: a host name or address, and a port.</param>
+    /// <param name="cancellationToken">Cancels the handshake.</param>
+    /// <exception cref="IOException">The server rejected the request or does not support WebSocket.</exception>
     public static async Task<Stream> ConnectAsync(Stream transport, string host, CancellationToken cancellationToken)
     {
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyLength));
@@ -27,11 +27,11 @@ internal static class WebSocketUpgrade
             $"GET / HTTP/1.1\r\nHost: {host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {key}\r\n\r\n";
         await transport.WriteAsync(Encoding.ASCII.GetBytes(request), cancellationToken).ConfigureAwait(false);
         var (head, rest) = await HttpHead.ReadAsync(transport, cancellationToken).ConfigureAwait(false);
-        return Refusal(head, key) is { } reason ? throw new IOException($"{host} did not open a WebSocket: {reason}") : Open(transport, rest, isServer: false);
+        return Refusal(head, key) is { } reason ? throw new IOException($"WebSocket handshake with {host} failed: {reason}") : Open(transport, rest, isServer: false);
     }
 
-    /// <summary>Answers the request for a WebSocket and gives its bytes.</summary>
-    /// <exception cref="IOException">The request was refused, with an HTTP error.</exception>
+    /// <summary>Runs the server handshake and returns the WebSocket as a byte stream.</summary>
+    /// <exception cref="IOException">The request was rejected with an HTTP error.</exception>
     public static async Task<Stream> AcceptAsync(Stream transport, CancellationToken cancellationToken)
     {
         var (head, rest) = await HttpHead.ReadAsync(transport, cancellationToken).ConfigureAwait(false);
@@ -39,10 +39,10 @@ internal static class WebSocketUpgrade
         await transport.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\n{fields}\r\n"), cancellationToken).ConfigureAwait(false);
         return status.StartsWith("101", StringComparison.Ordinal)
             ? Open(transport, rest, isServer: true)
-            : throw new IOException($"A request for a WebSocket was refused: {status}.");
+            : throw new IOException($"Rejected a WebSocket upgrade request: {status}.");
     }
 
-    /// <summary>The status and the header fields, a CRLF behind each, that answer a request's head.</summary>
+    /// <summary>Returns the response status and CRLF-terminated header fields for a request head.</summary>
     internal static (string Status, string Fields) Answer(ReadOnlySpan<byte> head)
     {
         const string Closing = "Connection: close\r\nContent-Length: 0\r\n";
@@ -75,12 +75,12 @@ internal static class WebSocketUpgrade
             : ("400 Bad Request", Closing);
     }
 
-    /// <summary>Why a response's head opens no WebSocket, or null when it does.</summary>
+    /// <summary>Validates a handshake response. Returns the reason for the failure, or null if the WebSocket is open.</summary>
     internal static string? Refusal(ReadOnlySpan<byte> head, string key)
     {
         if (HttpHead.Parse(head) is not { } response || !response.FirstLine.StartsWith("HTTP/1.1 ", StringComparison.Ordinal))
         {
-            return "the answer is not HTTP/1.1.";
+            return "the response is not HTTP/1.1.";
         }
 
         if (!response.FirstLine.StartsWith("HTTP/1.1 101", StringComparison.Ordinal))
@@ -88,7 +88,7 @@ internal static class WebSocketUpgrade
             return response.FirstLine;
         }
 
-        // Extensions and subprotocols were not asked for, so none may be chosen.
+        // No extensions or subprotocols were requested, so the server must not select any.
         return
             response.Has("Upgrade", "websocket")
             && response.Has("Connection", "Upgrade")
@@ -96,10 +96,10 @@ internal static class WebSocketUpgrade
             && response.Single("Sec-WebSocket-Extensions") is null or ""
             && response.Single("Sec-WebSocket-Protocol") is null
             ? null
-            : "the answer does not fit the request.";
+            : "the response headers do not match the request.";
     }
 
-    /// <summary>The server's proof that it read the key.</summary>
+    /// <summary>Computes the Sec-WebSocket-Accept value for a key.</summary>
 #pragma warning disable CA5350 // RFC 6455 prescribes SHA-1; it protects nothing.
     internal static string AcceptOf(string key) => Convert.ToBase64String(SHA1.HashData(Encoding.ASCII.GetBytes(key + Magic)));
 #pragma warning restore CA5350

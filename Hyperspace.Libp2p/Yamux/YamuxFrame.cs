@@ -20,7 +20,7 @@ internal enum YamuxFlags : ushort
     Rst = 8,
 }
 
-/// <summary>GoAway's reasons.</summary>
+/// <summary>The reason codes of a GoAway frame.</summary>
 internal enum YamuxGoAway : uint
 {
     Normal = 0,
@@ -28,20 +28,20 @@ internal enum YamuxGoAway : uint
     InternalError = 2,
 }
 
-/// <summary>The remote broke Yamux' rules; the connection ends with GoAway(1).</summary>
+/// <summary>Thrown when the remote peer violates the Yamux protocol. The connection is closed with GoAway(1).</summary>
 public sealed class YamuxException(string message) : ProtocolViolationException(message);
 
-/// <summary>Yamux' 12-byte big-endian header: version, type, flags u16, stream id u32, length u32.</summary>
+/// <summary>The 12-byte big-endian Yamux frame header: version, type, flags (u16), stream id (u32) and length (u32).</summary>
 internal readonly record struct YamuxHeader(YamuxType Type, YamuxFlags Flags, uint StreamId, uint Length)
 {
     public const int Size = 12;
 
-    /// <exception cref="YamuxException">Another version or an unknown type.</exception>
+    /// <exception cref="YamuxException">The version or frame type is not supported.</exception>
     public static YamuxHeader Read(ReadOnlySpan<byte> bytes)
     {
         if (bytes[0] != 0 || bytes[1] > (byte)YamuxType.GoAway)
         {
-            throw new YamuxException($"A Yamux frame has version 0 and a type up to 3; the remote sent version {bytes[0]}, type {bytes[1]}.");
+            throw new YamuxException($"Invalid Yamux frame with version {bytes[0]} and type {bytes[1]}: expected version 0 and a type from 0 to 3.");
         }
 
         return new YamuxHeader(

@@ -1,32 +1,36 @@
 namespace Hyperspace.Libp2p.Yamux;
 
-/// <summary>What the streams of one connection may take.</summary>
+/// <summary>Resource limits for the streams of one Yamux connection.</summary>
 public static class YamuxLimits
 {
-    /// <summary>Streams that the remote may have open at once; more are reset. Each call between peers is one, and there are at most 256 of a peer.</summary>
+    /// <summary>
+    /// The maximum number of open inbound streams. Further streams are reset. Each RPC uses one stream, and a peer can have at most 256 concurrent RPCs.
+    /// </summary>
     public const int MaxInboundStreams = 1000;
 
-    /// <summary>Streams that one side may have opened without an acknowledgement: one whose remote never answers holds no more.</summary>
+    /// <summary>The maximum number of unacknowledged streams in each direction, which bounds the streams held for a peer that never responds.</summary>
     public const int AckBacklog = 256;
 
-    /// <summary>Largest window of one stream, in bytes: 1 Gbit/s over 130 ms.</summary>
+    /// <summary>The maximum receive window of a stream, in bytes. Enough for 1 Gbit/s with a 130 ms round trip.</summary>
     public const uint MaxWindow = 16 * 1024 * 1024;
 
-    /// <summary>What auto-tuning may add to all windows of a connection together, in bytes: four streams with the largest window.</summary>
+    /// <summary>
+    /// The maximum number of bytes that auto-tuning may add across all windows of a connection. Enough for four streams at the maximum window.
+    /// </summary>
     public const long WindowBudget = 64 * 1024 * 1024;
 
     /// <summary>
-    /// What all streams of a connection together may have received without its being consumed, in bytes; the stream that passes it is reset. A host
-    /// that reports every quarter of a window never gets there while it reads, whatever <see cref="WindowBudget"/> allows.
+    /// The maximum number of received but unread bytes across all streams of a connection. The stream that exceeds the limit is reset. A host that keeps
+    /// reading and reports consumption every quarter window never reaches this limit, even with the full <see cref="WindowBudget"/>.
     /// </summary>
     public const long UnreadBudget = 128 * 1024 * 1024;
 
-    /// <summary>Largest data frame that is sent, in bytes: it fits one Noise frame with its header.</summary>
+    /// <summary>The maximum payload size of an outbound data frame, in bytes. The frame and its header fit in one Noise frame.</summary>
     public const int MaxFrame = 65519 - YamuxHeader.Size;
 
-    /// <summary>How long a ping may stay unanswered before the connection counts as dead.</summary>
+    /// <summary>The timeout for a ping response, after which the connection is considered dead.</summary>
     public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>How long a stream that was closed here waits for the remote's FIN before it is reset.</summary>
+    /// <summary>The time that a locally closed stream waits for the remote peer's FIN before it is reset.</summary>
     public static readonly TimeSpan Linger = TimeSpan.FromSeconds(15);
 }

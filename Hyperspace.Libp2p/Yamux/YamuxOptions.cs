@@ -1,9 +1,9 @@
 namespace Hyperspace.Libp2p.Yamux;
 
-/// <summary>Yamux' limits and times.</summary>
+/// <summary>The limits and timeouts of a Yamux session.</summary>
 internal sealed record YamuxOptions
 {
-    /// <summary>Every stream's first window, in bytes (fixed by the specification).</summary>
+    /// <summary>The initial window size of every stream, in bytes, as fixed by the specification.</summary>
     public const uint InitialWindow = 256 * 1024;
 
     /// <inheritdoc cref="YamuxLimits.MaxInboundStreams"/>
@@ -24,7 +24,7 @@ internal sealed record YamuxOptions
     /// <inheritdoc cref="YamuxLimits.MaxFrame"/>
     public int MaxFrame { get; init; } = YamuxLimits.MaxFrame;
 
-    /// <summary>How often the remote is pinged.</summary>
+    /// <summary>The interval between keep-alive pings.</summary>
     public TimeSpan KeepAlive { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <inheritdoc cref="YamuxLimits.PingTimeout"/>

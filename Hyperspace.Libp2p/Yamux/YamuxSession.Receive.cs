@@ -9,8 +9,8 @@ internal sealed partial class YamuxSession
     private YamuxStream? _dataStream;
     private bool _finAfterData;
 
-    /// <summary>Takes bytes from the remote, in pieces of any size.</summary>
-    /// <exception cref="YamuxException">The remote broke the rules; send GoAway(1) and close.</exception>
+    /// <summary>Processes bytes from the remote peer, in chunks of any size.</summary>
+    /// <exception cref="YamuxException">The remote peer violated the protocol. The caller must send GoAway(1) and close the connection.</exception>
     public void Receive(ReadOnlySpan<byte> bytes, TimeSpan now)
     {
         while (bytes.Length > 0)
@@ -63,7 +63,7 @@ internal sealed partial class YamuxSession
         var session = header.Type is YamuxType.Ping or YamuxType.GoAway;
         if (session != (header.StreamId == 0))
         {
-            throw new YamuxException($"A {header.Type} frame cannot be for stream {header.StreamId}.");
+            throw new YamuxException($"Invalid stream id {header.StreamId} for a Yamux {header.Type} frame.");
         }
 
         switch (header.Type)
@@ -93,7 +93,7 @@ internal sealed partial class YamuxSession
                 _pingInFlight = null;
                 break;
             default:
-                throw new YamuxException("The remote sent a ping that is neither a question nor the answer to one.");
+                throw new YamuxException("Invalid Yamux ping: expected a request or a response to the pending ping.");
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed partial class YamuxSession
         {
             if (header.Length > uint.MaxValue - stream.SendWindow)
             {
-                throw new YamuxException("The remote opened a stream's window past 4 GiB.");
+                throw new YamuxException("The remote peer increased a stream's window beyond 4 GiB.");
             }
 
             stream.SendWindow += header.Length;
@@ -152,12 +152,12 @@ internal sealed partial class YamuxSession
     {
         if ((id & 1) == (dialer ? 1u : 0u))
         {
-            throw new YamuxException($"The remote opened stream {id}, whose number is this side's to give.");
+            throw new YamuxException($"The remote peer opened stream {id}, but that id is reserved for locally opened streams.");
         }
 
         if (_streams.ContainsKey(id))
         {
-            throw new YamuxException($"The remote opened stream {id} twice.");
+            throw new YamuxException($"The remote peer opened stream {id} twice.");
         }
 
         if (GoingAway || _inbound >= options.MaxInboundStreams || _inboundUnacknowledged >= options.AckBacklog)
@@ -175,14 +175,14 @@ internal sealed partial class YamuxSession
 
     private void BeginData(YamuxHeader header, YamuxStream? stream)
     {
-        // A stream that is not known may have been reset here while the data was under way: it is skipped, within reason.
+        // An unknown stream may have been reset locally while its data was in flight. Skip the data, up to the maximum window size.
         var allowed =
             stream is null ? options.MaxWindow
             : stream.ReadClosed ? 0
             : stream.ReceiveWindow;
         if (header.Length > allowed)
         {
-            throw new YamuxException($"The remote announced {header.Length} bytes for a stream whose window is {allowed}.");
+            throw new YamuxException($"Yamux window exceeded: the remote peer sent a frame of {header.Length} bytes, but the stream's window is {allowed} bytes.");
         }
 
         if (stream is not null)

@@ -1,14 +1,14 @@
 namespace Hyperspace.Libp2p.Yamux;
 
 /// <summary>
-/// A Yamux session (hashicorp/yamux spec.md, libp2p/specs yamux) as a state machine: bytes and calls in, effects out
-/// through <see cref="IYamuxHost"/>. It has no socket, clock, task or lock; its owner serialises the calls and says
-/// what time it is (any monotonic time). Data is passed on as it arrives: nothing is allocated by an announced length.
+/// A Yamux session (hashicorp/yamux spec.md, libp2p/specs yamux), implemented as a state machine that turns bytes and calls into effects on an
+/// <see cref="IYamuxHost"/>. The session uses no socket, clock, task or lock. Its owner serializes calls and supplies a monotonic time. Data is forwarded as it
+/// arrives, so a declared frame length never causes an allocation.
 /// </summary>
-/// <remarks>SYN, FIN and RST travel as zero-length window updates, as js-libp2p does, never on data frames.</remarks>
+/// <remarks>As in js-libp2p, SYN, FIN and RST are sent on zero-length window updates, never on data frames.</remarks>
 internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IYamuxHost host)
 {
-    /// <summary>The protocol's name in multistream-select and among Noise's early muxers.</summary>
+    /// <summary>The protocol id used in multistream-select and in Noise early muxer negotiation.</summary>
     public const string Protocol = "/yamux/1.0.0";
 
     private readonly Dictionary<uint, YamuxStream> _streams = [];
@@ -21,25 +21,25 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     private int _inbound;
     private int _inboundUnacknowledged;
 
-    /// <summary>The last measured round trip of a Yamux ping, if any.</summary>
+    /// <summary>The round-trip time of the latest Yamux ping, or null if none has been measured.</summary>
     public TimeSpan? RoundTrip { get; private set; }
 
-    /// <summary>Streams that are open, half-open or lingering.</summary>
+    /// <summary>The number of open, half-open or lingering streams.</summary>
     public int StreamCount => _streams.Count;
 
-    /// <summary>True once either side sent GoAway: no stream can be opened.</summary>
+    /// <summary>Whether either side has sent GoAway, after which no streams can be opened.</summary>
     public bool GoingAway { get; private set; }
 
-    /// <summary>The live streams.</summary>
+    /// <summary>The streams in the session.</summary>
     public IReadOnlyCollection<YamuxStream> Streams => _streams.Values;
 
-    /// <summary>Opens a stream towards the remote.</summary>
-    /// <exception cref="IOException">The session is going away or has used up its stream ids.</exception>
+    /// <summary>Opens an outbound stream.</summary>
+    /// <exception cref="IOException">The session is shutting down or has exhausted its stream ids.</exception>
     public YamuxStream Open(TimeSpan now)
     {
         if (GoingAway || _nextId >= uint.MaxValue - 1)
         {
-            throw new IOException("The connection takes no new streams; dial again.");
+            throw new IOException("The connection cannot open new streams. Dial the peer again.");
         }
 
         var stream = new YamuxStream(_nextId, inbound: false) { EpochStart = now };
@@ -50,8 +50,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Sends as much of <paramref name="data"/> as the remote's window and the frame size allow; returns how much, 0 when the window is
-    /// shut.
+    /// Sends as much of <paramref name="data"/> as the send window and frame size allow. Returns the number of bytes sent, or 0 if the window is exhausted.
     /// </summary>
     public int Write(YamuxStream stream, ReadOnlySpan<byte> data)
     {
@@ -70,7 +69,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         return count;
     }
 
-    /// <summary>Sends FIN (idempotent).</summary>
+    /// <summary>Sends FIN. This method is idempotent.</summary>
     public void CloseWrite(YamuxStream stream)
     {
         if (!stream.WriteClosed)
@@ -81,7 +80,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         }
     }
 
-    /// <summary>Sends RST and forgets the stream (idempotent).</summary>
+    /// <summary>Sends RST and removes the stream. This method is idempotent.</summary>
     public void Reset(YamuxStream stream)
     {
         if (!stream.Gone)
@@ -91,7 +90,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         }
     }
 
-    /// <summary>The host reads no more; the stream waits for the remote's FIN for <see cref="YamuxOptions.Linger"/> and is then reset.</summary>
+    /// <summary>
+    /// Stops delivering a stream's data to the host. The stream is reset if the remote peer's FIN does not arrive within <see cref="YamuxOptions.Linger"/>.
+    /// </summary>
     public void Discard(YamuxStream stream, TimeSpan now)
     {
         Take(stream, stream.Unread);
@@ -99,7 +100,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         stream.DiscardUntil = now + options.Linger;
     }
 
-    /// <summary>The host took <paramref name="count"/> bytes out of a stream's buffer; opens the window again when half of it is used up.</summary>
+    /// <summary>
+    /// Records that the host read <paramref name="count"/> bytes from a stream's buffer. Sends a window update once half of the window has been consumed.
+    /// </summary>
     public void Consumed(YamuxStream stream, uint count, TimeSpan now)
     {
         Take(stream, count);
@@ -109,7 +112,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             return;
         }
 
-        // A window that is used up within four round trips is what limits the sender.
+        // If the window is consumed within four round trips, it is limiting the sender, so grow it.
         if (RoundTrip is { } rtt && now - stream.EpochStart < 4 * rtt && stream.TargetWindow < options.MaxWindow)
         {
             var growth = Math.Min(stream.TargetWindow, options.MaxWindow - stream.TargetWindow);
@@ -127,7 +130,10 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         stream.Credit = 0;
     }
 
-    /// <summary>Bytes left a stream's buffer. They count until then, even when the stream is gone: its reader may still have them.</summary>
+    /// <summary>
+    /// Subtracts bytes that left a stream's buffer from the unread totals. Bytes count until then even if the stream was removed, because its reader may still
+    /// hold them.
+    /// </summary>
     private void Take(YamuxStream stream, uint count)
     {
         count = Math.Min(count, stream.Unread);
@@ -146,20 +152,20 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         }
     }
 
-    /// <summary>Tells the remote that this side goes away.</summary>
+    /// <summary>Sends GoAway to the remote peer.</summary>
     public void GoAway(YamuxGoAway reason)
     {
         GoingAway = true;
         Send(YamuxType.GoAway, YamuxFlags.None, 0, (uint)reason);
     }
 
-    /// <summary>Time passed: keeps the connection alive and ends streams that linger.</summary>
-    /// <exception cref="YamuxException">The remote did not answer a ping.</exception>
+    /// <summary>Sends keep-alive pings and resets streams whose linger timeout has elapsed. Call this periodically.</summary>
+    /// <exception cref="YamuxException">A ping timed out.</exception>
     public void Tick(TimeSpan now)
     {
         if (_pingInFlight is not null && now - _pingSentAt >= options.PingTimeout)
         {
-            throw new YamuxException($"The remote did not answer a ping within {options.PingTimeout.TotalSeconds} s.");
+            throw new YamuxException($"The remote peer did not respond to a ping within {options.PingTimeout.TotalSeconds} s.");
         }
 
         if (now - _pingSentAt >= options.KeepAlive)
@@ -217,7 +223,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         host.StreamAcknowledged(stream);
     }
 
-    /// <summary>ACK on the first frame that answers the remote's SYN.</summary>
+    /// <summary>Returns the ACK flag for the first frame sent in response to the remote peer's SYN, and marks the stream as acknowledged.</summary>
     private YamuxFlags AckFlag(YamuxStream stream)
     {
         if (!stream.Inbound || stream.Acknowledged)

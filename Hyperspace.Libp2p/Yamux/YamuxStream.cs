@@ -1,50 +1,50 @@
 namespace Hyperspace.Libp2p.Yamux;
 
-/// <summary>One stream's state inside a <see cref="YamuxSession"/>; only the session changes it.</summary>
+/// <summary>The state of one stream in a <see cref="YamuxSession"/>. Only the session modifies it.</summary>
 internal sealed class YamuxStream(uint id, bool inbound)
 {
-    /// <summary>The stream's id: odd when the dialer opened it.</summary>
+    /// <summary>The stream id, which is odd if the dialer opened the stream.</summary>
     public uint Id { get; } = id;
 
-    /// <summary>True when the remote opened it.</summary>
+    /// <summary>Whether the remote peer opened the stream.</summary>
     public bool Inbound { get; } = inbound;
 
-    /// <summary>What the session's host attached.</summary>
+    /// <summary>The object that the session's host attached to the stream.</summary>
     public object? Host { get; set; }
 
-    /// <summary>Bytes that may be sent before the remote opens its window again.</summary>
+    /// <summary>The number of bytes that may be sent before the next window update from the remote peer.</summary>
     public uint SendWindow { get; internal set; } = YamuxOptions.InitialWindow;
 
-    /// <summary>Bytes that the remote may send.</summary>
+    /// <summary>The number of bytes that the remote peer may send.</summary>
     public uint ReceiveWindow { get; internal set; } = YamuxOptions.InitialWindow;
 
-    /// <summary>The size that this side keeps its receive window at; grows by auto-tuning.</summary>
+    /// <summary>The target size of the receive window, which grows through auto-tuning.</summary>
     public uint TargetWindow { get; internal set; } = YamuxOptions.InitialWindow;
 
-    /// <summary>Bytes that the host consumed and the remote was not yet told of.</summary>
+    /// <summary>The number of bytes that the host has consumed but that are not yet reported in a window update.</summary>
     public uint Credit { get; internal set; }
 
-    /// <summary>Bytes that came and the host did not consume.</summary>
+    /// <summary>The number of received bytes that the host has not consumed.</summary>
     public uint Unread { get; internal set; }
 
-    /// <summary>When the window was last opened.</summary>
+    /// <summary>The time of the latest window update.</summary>
     public TimeSpan EpochStart { get; internal set; }
 
-    /// <summary>True once either side acknowledged the other's SYN.</summary>
+    /// <summary>Whether the stream's SYN has been acknowledged.</summary>
     public bool Acknowledged { get; internal set; }
 
-    /// <summary>True after this side's FIN or RST.</summary>
+    /// <summary>Whether this side has sent FIN or RST.</summary>
     public bool WriteClosed { get; internal set; }
 
-    /// <summary>True after the remote's FIN or RST.</summary>
+    /// <summary>Whether the remote peer has sent FIN or RST.</summary>
     public bool ReadClosed { get; internal set; }
 
-    /// <summary>True when the host reads no more; what arrives is dropped and the window stays shut.</summary>
+    /// <summary>Whether the host has stopped reading. Incoming data is dropped and the window is not reopened.</summary>
     public bool Discarding { get; internal set; }
 
-    /// <summary>When a discarding stream whose remote never sends FIN is reset.</summary>
+    /// <summary>The time at which a discarding stream is reset if the remote peer has not sent FIN.</summary>
     public TimeSpan DiscardUntil { get; internal set; }
 
-    /// <summary>True when the session forgot it.</summary>
+    /// <summary>Whether the stream has been removed from the session.</summary>
     public bool Gone { get; internal set; }
 }
