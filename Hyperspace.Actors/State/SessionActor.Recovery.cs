@@ -11,8 +11,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.State;
 
 /// <content>
-/// Reservations that nobody completes, and prices that may come back. In a cluster a session may have moved while its calls run on at the gateway, which says
-/// which of them do.
+/// Recovers abandoned reservations and pending refunds. In a cluster, a session can move while its calls still run at the gateway, so the gateway reports
+/// which calls are in flight.
 /// </content>
 internal sealed partial class SessionActor
 {

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.State;
 /// <param name="Answer">What it gave; null while it is under way and when that is lost; without outcome when it was too large to be kept.</param>
 internal sealed record KeyedOperation(SessionEvents.AmountReserved Reserved, int? Step = null, KeptAnswer? Answer = null);
 
-/// <content>Operations with an idempotency key: one for each key, carried out once, and their answers for whoever asks again.</content>
+/// <content>Idempotency keys. Each key's operation runs once, and its result is stored for retries.</content>
 internal sealed partial record SessionState
 {
     /// <summary>They by their keys.</summary>

@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <content>A task's budget: set aside before the first step, settled after the last.</content>
+/// <content>Reserves the task's budget before the first step and settles it after the last.</content>
 internal sealed partial class TaskActor
 {
     private void Begin(Priced priced)

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <content>A step: routed to a worker, called, tried again, ended.</content>
+/// <content>Routes, calls, retries and completes steps.</content>
 internal sealed partial class TaskActor
 {
     private void Route(StepState step, StepEffort effort)

@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>What helps to find out why peers do not see each other.</content>
+/// <content>Diagnostics for connectivity problems: dial failures and clock skew.</content>
 public sealed partial class Libp2pSwitch
 {
     // Some implementations use nanoseconds as the record sequence number, and some use a counter.

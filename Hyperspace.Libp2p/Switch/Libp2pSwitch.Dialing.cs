@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.Transports;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Dialing: what is connected is used again, and who wants the same dial shares it.</content>
+/// <content>Dials peers. Reuses existing connections and deduplicates concurrent dials.</content>
 public sealed partial class Libp2pSwitch
 {
     private readonly Dictionary<string, Task<PeerConnection>> _dials = [];

@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.Identify;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Identify: asking each new connection, learning what it tells, telling the connected what changes here.</content>
+/// <content>Runs Identify on each new connection and pushes local changes to connected peers.</content>
 public sealed partial class Libp2pSwitch
 {
     private bool _pushWanted;

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Listening: which addresses are open and announced, and what becomes of those who connect.</content>
+/// <content>Manages the listen and announce addresses, and accepts inbound connections.</content>
 public sealed partial class Libp2pSwitch
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(200);

@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>This machine changes its network: what was connected may be gone without a word, and others must hear where it is now.</content>
+/// <content>Handles local network changes, which can silently drop connections and change this peer's addresses.</content>
 public sealed partial class Libp2pSwitch
 {
     // A network change has several steps, and each raises an event.

@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Finding out whether an address leads to a peer, and telling others of those that lead to this one.</content>
+/// <content>Probes whether an address reaches a peer, and announces this peer's confirmed addresses.</content>
 public sealed partial class Libp2pSwitch
 {
     /// <summary>Dials an address on a new connection, even if one exists, authenticates the peer, and closes the connection.</summary>

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Connections that may be dead: they are asked, given up for others that answer, and replaced.</content>
+/// <content>Probes connections that may be dead, closes the dead connections, and redials the peer.</content>
 public sealed partial class Libp2pSwitch
 {
     /// <summary>The time to wait for a stream to open before probing its connection, and for a probe response before trying another connection.</summary>

@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Trimming: which connections are closed when there are too many.</content>
+/// <content>Closes the lowest-value connections when there are too many.</content>
 public sealed partial class Libp2pSwitch
 {
     private readonly PeerTags _tags = new();

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>What comes in: frames are decrypted and fed to the session, whose effects reach the streams.</content>
+/// <content>The read path. Decrypts frames, passes them to the Yamux session, and applies its effects to the streams.</content>
 internal sealed partial class PeerConnection : IYamuxHost
 {
     private readonly List<PeerStream> _touched = [];

@@ -3,8 +3,8 @@ using Hyperspace.Libp2p.Multistream;
 namespace Hyperspace.Libp2p.Switch;
 
 /// <content>
-/// How streams are opened. The first one of a protocol waits for the remote to agree. Later ones of <see cref="SwitchOptions.PromptProtocols"/> are used at
-/// once, and the answer is read before what follows it.
+/// Opens streams. The first stream of a protocol waits for negotiation. Later streams of <see cref="SwitchOptions.PromptProtocols"/> are usable
+/// immediately, and the negotiation response is read before their data.
 /// </content>
 internal sealed partial class PeerConnection
 {

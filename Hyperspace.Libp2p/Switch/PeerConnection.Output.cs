@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.Noise;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>What goes out: writers take turns at a bounded buffer, and a flush sends it while the next one fills.</content>
+/// <content>The write path. Writers share a bounded buffer, and a flush sends one buffer while the next fills.</content>
 internal sealed partial class PeerConnection
 {
     /// <summary>The maximum number of frame bytes buffered for the socket. Beyond this limit, writers wait.</summary>

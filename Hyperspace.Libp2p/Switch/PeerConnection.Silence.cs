@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Whether anybody is still there: a network that changed takes connections away without a word.</content>
+/// <content>Liveness probes, which detect connections that a network change dropped silently.</content>
 internal sealed partial class PeerConnection
 {
     /// <summary>The maximum time after a send without receiving any data before the connection is probed.</summary>

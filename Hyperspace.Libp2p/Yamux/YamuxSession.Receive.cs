@@ -1,6 +1,6 @@
 namespace Hyperspace.Libp2p.Yamux;
 
-/// <content>What the remote sends: frames are taken apart as they arrive, each judged at its header.</content>
+/// <content>The receive path. Parses frames as they arrive and validates each frame's header.</content>
 internal sealed partial class YamuxSession
 {
     private readonly byte[] _header = new byte[YamuxHeader.Size];

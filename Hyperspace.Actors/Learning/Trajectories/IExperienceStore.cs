@@ -49,8 +49,8 @@ internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
 internal sealed record RunIds(IdSet Named, IdSet Held);
 
 /// <summary>
-/// The runs of every task type that a peer keeps, as the envelopes that their authors signed: a set, so that order and repetition make no difference.
-/// Bounded by <see cref="Configuration.ExperienceLimits"/>: the author or task type with most runs loses runs first. Safe from any thread.
+/// A thread-safe store for the runs of all task types, as signed envelopes. The store is a set, so ordering and duplicates have no effect. When a
+/// limit in <see cref="Configuration.ExperienceLimits"/> is exceeded, eviction starts with the author or task type that has the most runs.
 /// </summary>
 internal interface IExperienceStore : IAsyncDisposable
 {

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Credit on trust. What this peer owes a payer is told by its own channel to it, and is netted.</content>
+/// <content>Credit without an escrow. The amount that this peer owes a payer is read from its own channel to that payer and netted.</content>
 internal sealed partial class ChannelListActor
 {
     private void CommandsOfCredit()

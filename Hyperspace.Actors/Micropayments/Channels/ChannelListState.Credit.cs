@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>What counterparties may owe, and money that came or went another way than over channels.</content>
+/// <content>Credit limits of counterparties, and payments that were sent or received outside channels.</content>
 internal sealed partial record ChannelListState
 {
     /// <summary>Longest reference of a payment, in characters.</summary>

@@ -7,7 +7,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>On what terms this peer is paid, and what a payer has with it already.</content>
+/// <content>Queries for this peer's payment terms and for a payer's existing balance.</content>
 internal sealed partial class ChannelRpc
 {
     private async Task<IMessage> TermsAsync(ChannelTermsQuery query, PayerId caller, CancellationToken cancellationToken)

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Opening, topping up, what the escrow shows, and closing.</content>
+/// <content>Opening, top-ups, escrow updates and closing.</content>
 internal sealed partial record PayeeChannelState
 {
     /// <summary>Opens on a payer's request.</summary>

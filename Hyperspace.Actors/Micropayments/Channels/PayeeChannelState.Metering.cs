@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Streams, which are paid while they are delivered.</content>
+/// <content>Streams that are paid for as they are delivered.</content>
 internal sealed partial record PayeeChannelState
 {
     /// <summary>What of the accepted vouchers is not spent.</summary>

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Prices of failed calls, which are given back.</content>
+/// <content>Refunds of failed calls.</content>
 internal sealed partial record PayeeChannelState
 {
     public PayeeDecision Decide(PayeeChannelCommands.Refund refund)

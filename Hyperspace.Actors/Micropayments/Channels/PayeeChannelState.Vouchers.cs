@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Vouchers and what they pay for.</content>
+/// <content>Vouchers and the requests that they pay for.</content>
 internal sealed partial record PayeeChannelState
 {
     public PayeeDecision Decide(PayeeChannelCommands.Accept accept)

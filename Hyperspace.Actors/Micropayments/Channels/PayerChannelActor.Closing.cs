@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Payments to the payee itself, and closing.</content>
+/// <content>Direct payments to the payee, and closing the channel.</content>
 internal sealed partial class PayerChannelActor
 {
     private readonly List<IActorRef> _closers = [];

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Opening at the payee: for a payment that finds no channel, or because someone asks for one.</content>
+/// <content>Opens the channel at the payee, either on request or for a payment that has no channel yet.</content>
 internal sealed partial class PayerChannelActor
 {
     private readonly List<IActorRef> _openers = [];

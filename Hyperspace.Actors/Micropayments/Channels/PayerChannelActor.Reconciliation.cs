@@ -10,8 +10,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <content>
-/// The journal may be older than what the payee has, as after a backup was restored. So once in a process, before anything is signed, the payee tells what
-/// it has. The same question settles the vouchers in flight and asks for credit.
+/// Reconciles the journal with the payee, because the journal may be older after a restore from backup. The payee is queried once per process, before
+/// anything is signed. The same query resolves in-flight vouchers and requests credit.
 /// </content>
 internal sealed partial class PayerChannelActor
 {

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Raising the deposit.</content>
+/// <content>Increases the deposit.</content>
 internal sealed partial class PayerChannelActor
 {
     private readonly List<IActorRef> _toppers = [];

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Opening by hand, topping up, closing.</content>
+/// <content>Explicit opening, top-ups and closing.</content>
 internal sealed partial record PayerChannelState
 {
     /// <summary>What is proposed to a payee that gave these terms, or why nothing is.</summary>

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>What is signed for whom, and what became of it.</content>
+/// <content>Signed vouchers and their outcomes.</content>
 internal sealed partial record PayerChannelState
 {
     /// <summary>A channel on trust to propose to a payee: its own terms, a salt of these 32 random bytes, and that deposit.</summary>

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>A journal that is older than what the payee holds, as after a backup was restored.</content>
+/// <content>Updates a journal that is older than the payee's state, for example after a restore from backup.</content>
 internal sealed partial record PayerChannelState
 {
     private const string RecalledPrefix = "recalled-";

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <content>Prices of failed calls, which the payee gives back.</content>
+/// <content>Refunds that the payee issues for failed calls.</content>
 internal sealed partial record PayerChannelState
 {
     /// <summary>

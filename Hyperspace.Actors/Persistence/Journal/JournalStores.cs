@@ -66,7 +66,7 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore rest) : Setu
               plugin-dispatcher = "akka.persistence.dispatchers.default-plugin-dispatcher"
               {{PluginId}} = "{{id}}"
               circuit-breaker { max-failures = {{MaxFailures}}, call-timeout = 120s, reset-timeout = 1s }
-              # It is an actor for each recovery, and looks for what the unique index of the table rules out.
+              # The replay filter costs an actor per recovery and only detects duplicates, which the table's unique index prevents.
               replay-filter.mode = off
             }
             """;

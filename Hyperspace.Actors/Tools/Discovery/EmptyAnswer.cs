@@ -47,7 +47,7 @@ internal static class EmptyAnswer
             (foreign, $"priced in a different currency than maxPrice {command.MaxPrice}"),
         ];
         reasons.RemoveAll(r => r.Count == 0);
-        var fit = fitting.Count == 1 ? "1 fits" : $"{fitting.Count} tools match";
+        var fit = fitting.Count == 1 ? "1 tool matches" : $"{fitting.Count} tools match";
         return reasons.Count == 1
             ? $"{fit}, {(fitting.Count == 1 ? "" : "all ")}{reasons[0].Why}."
             : $"{fit}: {string.Join(", ", reasons.Select(r => $"{r.Count} {r.Why}"))}.";

@@ -7,8 +7,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <content>
-/// Calls with an idempotency key. The session knows the key's call: whoever comes second waits for it and gets its answer. What
-/// the session doesn't have (a crash lost it, or it is large) is asked of whoever ran the tool, by the same request id.
+/// Calls with an idempotency key. The session tracks the call for each key, so a duplicate waits for the original and gets its result. If the session has
+/// no result (lost in a crash, or too large), the provider is queried with the same request id.
 /// </content>
 internal abstract partial class ToolCall
 {

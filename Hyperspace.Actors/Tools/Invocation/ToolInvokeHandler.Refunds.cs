@@ -13,7 +13,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <content>Prices of calls that failed, or that ended with a former process of this peer.</content>
+/// <content>Refunds calls that failed or were lost when an earlier process of this peer exited.</content>
 internal sealed partial class ToolInvokeHandler
 {
     private async Task<(ToolOutcome? Outcome, bool IsConflict)> FindPaidAsync(CallKey call, string fingerprint)

@@ -32,8 +32,8 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
     public string InputSchema { get; } =
         """
             {"type":"object","properties":{
-            "url":{"type":"string","format":"uri","maxLength":2048,"pattern":"^https?://"},
-            "maxCharacters":{"type":"integer","minimum":100,"maximum":200000,"default":20000}
+            "url":{"type":"string","format":"uri","maxLength":2048,"pattern":"^https?://","description":"Absolute URL of the page."},
+            "maxCharacters":{"type":"integer","minimum":100,"maximum":200000,"default":20000,"description":"Maximum number of characters to return."}
             },"required":["url"],"additionalProperties":false}
             """.ReplaceLineEndings("");
 

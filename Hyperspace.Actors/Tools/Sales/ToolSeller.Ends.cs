@@ -11,7 +11,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <content>How runs ended, for the journal.</content>
+/// <content>Refunds failed calls and persists the outcome of each run.</content>
 internal sealed partial class ToolSeller
 {
     private const int MaxTries = 60;

@@ -13,7 +13,10 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Background;
 
-/// <summary>A peer that outlives the process and the terminal that started it. What it prints is in <see cref="BackgroundFiles.LogFileName"/> of its data directory.</summary>
+/// <summary>
+/// Starts a peer as a background process that outlives its parent process and terminal. The output goes to <see cref="BackgroundFiles.LogFileName"/> in the
+/// data directory.
+/// </summary>
 internal static partial class BackgroundPeer
 {
     // Options that apply to a single start and are not saved.

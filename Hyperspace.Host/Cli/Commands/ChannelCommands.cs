@@ -32,7 +32,7 @@ internal static class ChannelCommands
             Description = "The EIP-155 ID of the chain whose escrow holds the deposit (default: none, the channel runs on credit).",
         };
         var id = new Argument<string>("CHANNEL") { Description = "The channel ID, as shown by 'hyperspace channel list'." };
-        var amount = Amount("AMOUNT", "As 0.003.");
+        var amount = Amount("AMOUNT", "The amount, such as 0.003.");
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };
         var requestId = new Option<string?>("--request-id") { Description = "An idempotency key for the payment. Repeating a request ID never charges twice (default: a new ID)." };
         return new Command("channel", "Manage payment channels.")

@@ -117,7 +117,7 @@ internal static class DoctorCommand
         var well = diagnosis.Checked.Except(diagnosis.Findings.Select(finding => finding.Part)).ToList();
         if (well.Count > 0)
         {
-            Console.Out.WriteLine($"{"well", -8} {string.Join(", ", well)}");
+            Console.Out.WriteLine($"{"healthy", -8} {string.Join(", ", well)}");
         }
     }
 }

@@ -142,7 +142,7 @@ internal static class LedgerCommand
     private static Command Recorded(string way, string description)
     {
         var (peer, currency) = (Peer(), Currency());
-        var amount = new Argument<string>("AMOUNT") { Description = "As 12.50." };
+        var amount = new Argument<string>("AMOUNT") { Description = "The amount, such as 12.50." };
         amount.Validators.Add(r => ClientCommands.MustBeAmount(r, r.GetValueOrDefault<string>()));
         var reference = new Option<string?>("--reference") { Description = "A unique reference for the payment. A repeated reference is not counted twice (default: none)." };
         var memo = new Option<string?>("--memo") { Description = "A description of the payment (default: none)." };

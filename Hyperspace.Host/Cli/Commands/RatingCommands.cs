@@ -21,7 +21,7 @@ internal static class RatingCommands
 
     private static Command Rate()
     {
-        var value = new Argument<double>("VALUE") { Description = "-1 (bad) to 1 (good).", CustomParser = parsed => Number(parsed.Tokens[0].Value) };
+        var value = new Argument<double>("VALUE") { Description = "The rating, from -1 (bad) to 1 (good).", CustomParser = parsed => Number(parsed.Tokens[0].Value) };
         value.Validators.Add(r =>
         {
             if (Number(r.Tokens[0].Value) is not (>= -1 and <= 1))
@@ -29,7 +29,7 @@ internal static class RatingCommands
                 r.AddError("VALUE must be a number from -1 (bad) to 1 (good).");
             }
         });
-        var peer = new Option<string?>("--peer") { Description = "Whom." };
+        var peer = new Option<string?>("--peer") { Description = "Rate the peer with this ID." };
         var session = new Option<string?>("--session") { Description = "Rate the peers that were paid in this session." };
         var request = new Option<string?>("--request") { Description = "Rate the provider of the paid call whose receipt has this requestId." };
         var command = new Command("rate", "Rate a peer's service. Requires one of --peer, --session or --request. Ratings backed by a payment receipt are shared with other peers.")

@@ -99,8 +99,9 @@ internal static class StartCommand
         Console.Out.WriteLine(
             parsed.GetValue(CommonOptions.Json)
                 ? info!.ToJsonString(JsonText.Plain)
-                : $"{info!["peerId"]} runs in the background. 'hyperspace stop{(data == PeerLocation.DefaultDataDirectory ? "" : $" --data {data}")}' "
-                    + $"ends it; its log is {Path.Combine(data, BackgroundFiles.LogFileName)}."
+                : $"Started {info!["peerId"]} in the background. "
+ + $"Stop it with 'hyperspace stop{(data == PeerLocation.DefaultDataDirectory ? "" : $" --data {data}")}'. "
+ + $"Log file: {Path.Combine(data, BackgroundFiles.LogFileName)}"
         );
         return 0;
     }

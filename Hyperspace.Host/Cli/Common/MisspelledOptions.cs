@@ -47,8 +47,8 @@ internal static partial class MisspelledOptions
 
         // Echo only plain words, because other tokens may be passwords.
         var word = parsed.UnmatchedTokens is [var first, ..] && first.All(c => c is '-' || char.IsAsciiLetterLower(c)) ? first : "";
-        var (kind, names) = word.StartsWith('-') ? ("option", OptionsOf(command)) : ("verb", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
-        return word.Length > 0 && KnownNames.Nearest(word, names) is { } meant ? $"Unknown {(word.StartsWith('-') ? kind : "command")} '{word}'. Did you mean '{meant}'?" : null;
+        var (kind, names) = word.StartsWith('-') ? ("option", OptionsOf(command)) : ("command", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
+        return word.Length > 0 && KnownNames.Nearest(word, names) is { } meant ? $"Unknown {kind} '{word}'. Did you mean '{meant}'?" : null;
     }
 
     private static IEnumerable<string> OptionsOf(Command command) =>

@@ -85,7 +85,7 @@ internal sealed record DemoReport(
 
         var table = new Table()
             .Border(TableBorder.Rounded)
-            .AddColumn("what")
+            .AddColumn("metric")
             .AddColumn(new TableColumn("A").RightAligned())
             .AddColumn(new TableColumn("B").RightAligned())
             .AddColumn(new TableColumn("C").RightAligned());

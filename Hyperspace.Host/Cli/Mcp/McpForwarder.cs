@@ -227,7 +227,7 @@ internal sealed class McpForwarder(string dataDirectory, string runId, decimal? 
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new PeerUnreachableException(
-                $"The peer on {dataDirectory} was not ready within {StartTimeout.TotalMinutes} minutes; look into {BackgroundFiles.LogFileName} there."
+                $"The peer on {dataDirectory} was not ready within {StartTimeout.TotalMinutes} minutes. Check {BackgroundFiles.LogFileName} in that directory."
             );
         }
         finally

@@ -33,7 +33,7 @@ internal sealed class Delegate(AgentCaller caller) : AgentTool(Definition, calle
 
     /// <summary>Starts the task without waiting for it to finish.</summary>
     /// <returns>The task and any additional message for the client. If the peer rejects the task, the task is null and the message is the error.</returns>
-    public async Task<(TaskResult? Task, CallToolResult Said)> BeginAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken)
+    public async Task<(TaskResult? Task, CallToolResult Result)> BeginAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken)
     {
         TaskResult? begun = null;
         var said = await AnswerAsync(

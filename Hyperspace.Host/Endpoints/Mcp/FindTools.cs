@@ -15,7 +15,9 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         "find_tools",
         "Search the network when you need a tool for a task. Returns each match's ID, price and argument schema for call_tool.",
         """
-        {"type":"object","properties":{"task":{"type":"string"},"max_price":{"type":"number"},"limit":{"type":"integer"}},"required":["task"]}
+        {"type":"object","properties":{"task":{"type":"string","description":"Task in plain text. Required."},
+        "max_price":{"type":"number","description":"USDC per call. Default: no limit."},
+        "limit":{"type":"integer","description":"1 to 20. Default: 5."}},"required":["task"]}
         """,
         isReadOnly: true
     );

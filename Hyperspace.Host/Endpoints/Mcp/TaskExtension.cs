@@ -100,10 +100,10 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
     {
         if (begun.Task is not { } task)
         {
-            return begun.Said;
+            return begun.Result;
         }
 
-        var words = string.Join('\n', begun.Said.Content.OfType<TextContentBlock>().Select(c => c.Text));
+        var words = string.Join('\n', begun.Result.Content.OfType<TextContentBlock>().Select(c => c.Text));
         var created = new McpTask(task, "working") { ResultType = "task", StatusMessage = words.Length > 0 ? words : null };
         return ResultOrAlternate<CallToolResult>.FromAlternate(created, TypeInfo);
     }

@@ -105,7 +105,7 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         var config = ConfigurationFactory.ParseString(
             $$"""
             akka {
-              # Each client that leaves would be an error. Who is not let in is logged here.
+              # Akka would log an error for every client that disconnects. This class logs rejected clients itself.
               loggers = []
               stdout-loglevel = OFF
               loglevel = OFF

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Tests.Micropayments.Channels.Model;
 
-/// <content>Opening, topping up, closing, the chain, and what must hold.</content>
+/// <content>Opening, top-ups, closing, the chain, and the invariants.</content>
 internal sealed partial class World
 {
     private void Open()

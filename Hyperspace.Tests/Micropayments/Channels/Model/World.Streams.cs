@@ -5,7 +5,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Tests.Micropayments.Channels.Model;
 
 /// <content>
-/// Streams, which are paid while they are delivered. One breaks for its payer when it asks what the stream has cost; its payee does not notice, and goes on.
+/// Streams that are paid for as they are delivered. A stream breaks on the payer's side when the payer queries its cost; the payee does not notice and
+/// continues.
 /// </content>
 internal sealed partial class World
 {
