@@ -17,11 +17,11 @@ using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Benchmarks.Tasks;
 using Hyperspace.Benchmarks.Telemetry;
 
-// Functions are measured by BenchmarkDotNet, the system by scenarios; each is one command.
-var json = new Option<bool>("--json") { Description = "Print one JSON line instead of tables.", Recursive = true };
-var seconds = new Option<int>("--seconds") { Description = "How long each throughput is measured.", DefaultValueFactory = _ => 3 };
+// // BenchmarkDotNet measures individual functions, and scenarios measure the whole system. Each is a separate command.
+var json = new Option<bool>("--json") { Description = "Print one line of JSON instead of tables.", Recursive = true };
+var seconds = new Option<int>("--seconds") { Description = "The duration of each throughput measurement, in seconds.", DefaultValueFactory = _ => 3 };
 
-var loop = new Command("loop", "Sessions, calls, gossip, start-up and memory of real peer processes, and what a signature costs.") { seconds };
+var loop = new Command("loop", "Measure sessions, calls, gossip, startup time and memory of real peer processes, and the cost of signature verification.") { seconds };
 loop.SetAction(
     async (parsed, cancellationToken) =>
     {
@@ -37,10 +37,10 @@ loop.SetAction(
 
 var only = new Option<string[]>("--only")
 {
-    Description = $"Parts to run: {string.Join(", ", Libp2pScenario.PartNames)}; may be repeated (default all).",
+    Description = $"The parts to run: {string.Join(", ", Libp2pScenario.PartNames)}. Can be repeated (default: all).",
     AllowMultipleArgumentsPerToken = true,
 }.AcceptOnlyFromAmong([.. Libp2pScenario.PartNames]);
-var libp2p = new Command("libp2p", "Our libp2p beside js-libp2p 3: dials, round trips, throughput, gossip, the DHT, memory; each figure with its bar.")
+var libp2p = new Command("libp2p", "Compare Hyperspace's libp2p with js-libp2p 3 on dials, round trips, throughput, gossip, the DHT and memory. Show each result with its target.")
 {
     only,
 };
@@ -55,12 +55,12 @@ libp2p.SetAction(
 
 var paymentParts = new Option<string[]>("--only")
 {
-    Description = $"Parts to run: {string.Join(", ", PaymentsScenario.PartNames)}; may be repeated (default all).",
+    Description = $"The parts to run: {string.Join(", ", PaymentsScenario.PartNames)}. Can be repeated (default: all).",
     AllowMultipleArgumentsPerToken = true,
 }.AcceptOnlyFromAmong([.. PaymentsScenario.PartNames]);
 var payments = new Command(
     "payments",
-    "Vouchers, paid requests over HTTP and over channels, paid tokens; beside viem, ethers and mppx; each figure with its bar."
+    "Compare vouchers, paid requests over HTTP and channels, and paid token streams with viem, ethers and mppx. Show each result with its target."
 )
 {
     seconds,
@@ -80,8 +80,8 @@ payments.SetAction(
     }
 );
 
-var minutes = new Option<double>("--minutes") { Description = "How long.", DefaultValueFactory = _ => 10 };
-var churn = new Command("churn", "One of our peers among js peers that come and go; ends with 1 when its memory, handles or streams grow.") { minutes };
+var minutes = new Option<double>("--minutes") { Description = "The duration of the run, in minutes.", DefaultValueFactory = _ => 10 };
+var churn = new Command("churn", "Run one Hyperspace peer while js-libp2p peers join and leave. Exit with code 1 if its memory, handle count or stream count grows.") { minutes };
 churn.SetAction(
     async (parsed, cancellationToken) =>
     {
@@ -95,14 +95,14 @@ churn.SetAction(
     }
 );
 
-var functions = new Command("functions", "BenchmarkDotNet over single functions; arguments after -- go to it.") { TreatUnmatchedTokensAsErrors = false };
+var functions = new Command("functions", "Benchmark individual functions with BenchmarkDotNet. Arguments after -- are passed to BenchmarkDotNet.") { TreatUnmatchedTokensAsErrors = false };
 functions.SetAction(parsed =>
 {
     BenchmarkSwitcher.FromAssembly(typeof(LoopScenario).Assembly).Run([.. parsed.UnmatchedTokens]);
     return 0;
 });
 
-var root = new RootCommand("Measures Hyperspace.")
+var root = new RootCommand("Run the Hyperspace benchmarks.")
 {
     loop,
     CompareCommand.Create(json, seconds),
@@ -124,5 +124,5 @@ var root = new RootCommand("Measures Hyperspace.")
 };
 root.Options.Add(json);
 
-// What a benchmark has started is stopped, also after Ctrl-C.
+// // Gives a benchmark time to stop the processes it started, even after Ctrl-C.
 return await root.Parse(args).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = TimeSpan.FromMinutes(1) });

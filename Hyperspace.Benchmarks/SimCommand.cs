@@ -6,11 +6,11 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Benchmarks;
 
-/// <summary><c>sim</c>: protocols under virtual time, in one process without sockets.</summary>
+/// <summary>The <c>sim</c> command, which simulates protocols in virtual time, in one process and without sockets.</summary>
 internal static class SimCommand
 {
     public static Command Create(Option<bool> json) =>
-        new("sim", "Protocols under virtual time, in one process without sockets; the same seed gives the same run.")
+        new("sim", "Simulate protocols in virtual time, in one process and without sockets. The same seed produces the same run.")
         {
             Gossip(json),
             Soak(json),
@@ -21,24 +21,24 @@ internal static class SimCommand
     {
         var peers = new Option<int[]>("--peers")
         {
-            Description = "Honest peers; several numbers make several runs.",
+            Description = "The number of honest peers. Pass several values to run one simulation for each.",
             DefaultValueFactory = _ => [1000],
             AllowMultipleArgumentsPerToken = true,
         };
-        var messages = new Option<int>("--messages") { Description = "Messages, each published by a random peer.", DefaultValueFactory = _ => 100 };
-        var interval = new Option<int>("--interval") { Description = "Milliseconds between two messages.", DefaultValueFactory = _ => 500 };
-        var size = new Option<int>("--size") { Description = "Bytes of payload.", DefaultValueFactory = _ => 256 };
-        var dials = new Option<int>("--dials") { Description = "Connections that each peer dials.", DefaultValueFactory = _ => 20 };
-        var loss = new Option<double>("--loss") { Description = "Share of RPCs that vanish." };
-        var churn = new Option<double>("--churn") { Description = "Share of the peers that leave per minute; they come back after a minute on average." };
-        var partition = new Option<int>("--partition") { Description = "Cuts the network in two halves for so many seconds, in the middle of the messages." };
-        var attack = new Option<string?>("--attack") { Description = "One of: " + string.Join(", ", AttackCatalogue.Names) + "." };
+        var messages = new Option<int>("--messages") { Description = "The number of messages. Each is published by a random peer.", DefaultValueFactory = _ => 100 };
+        var interval = new Option<int>("--interval") { Description = "The interval between messages, in milliseconds.", DefaultValueFactory = _ => 500 };
+        var size = new Option<int>("--size") { Description = "The payload size, in bytes.", DefaultValueFactory = _ => 256 };
+        var dials = new Option<int>("--dials") { Description = "The number of connections that each peer dials.", DefaultValueFactory = _ => 20 };
+        var loss = new Option<double>("--loss") { Description = "The fraction of RPCs that are lost." };
+        var churn = new Option<double>("--churn") { Description = "The fraction of peers that leave per minute. They rejoin after one minute on average." };
+        var partition = new Option<int>("--partition") { Description = "Partition the network into two halves for this many seconds, halfway through the messages." };
+        var attack = new Option<string?>("--attack") { Description = "The attack to simulate: " + string.Join(", ", AttackCatalogue.Names) + "." };
         attack.AcceptOnlyFromAmong([.. AttackCatalogue.Names]);
-        var noScore = new Option<bool>("--no-score") { Description = "Honest peers keep no scores: what an attack does to them then." };
-        var seed = new Option<int>("--seed") { Description = "Seed of everything that is random.", DefaultValueFactory = _ => 1 };
-        var plot = new Option<FileInfo?>("--plot") { Description = "Writes the costs over the number of peers to this file, as SVG." };
+        var noScore = new Option<bool>("--no-score") { Description = "Disable peer scoring on honest peers, to show the effect of an attack without it." };
+        var seed = new Option<int>("--seed") { Description = "The random seed.", DefaultValueFactory = _ => 1 };
+        var plot = new Option<FileInfo?>("--plot") { Description = "Write an SVG plot of cost against the number of peers to this file." };
 
-        var command = new Command("gossip", "GossipSub among many peers: delivery, latency, hops, duplicates, bytes.")
+        var command = new Command("gossip", "Simulate GossipSub on many peers and report delivery, latency, hops, duplicates and bytes sent.")
         {
             peers,
             messages,
@@ -89,10 +89,10 @@ internal static class SimCommand
 
     private static Command Soak(Option<bool> json)
     {
-        var hours = new Option<double>("--hours") { Description = "Virtual hours.", DefaultValueFactory = _ => 24 };
+        var hours = new Option<double>("--hours") { Description = "The duration, in virtual hours.", DefaultValueFactory = _ => 24 };
         var peers = new Option<int>("--peers") { Description = "Peers.", DefaultValueFactory = _ => 60 };
-        var seed = new Option<int>("--seed") { Description = "Seed of everything that is random.", DefaultValueFactory = _ => 1 };
-        var command = new Command("soak", "A day of gossip with churn and loss: what the routers remember, and memory.") { hours, peers, seed };
+        var seed = new Option<int>("--seed") { Description = "The random seed.", DefaultValueFactory = _ => 1 };
+        var command = new Command("soak", "Simulate a day of gossip with churn and packet loss, and report router state sizes and memory use.") { hours, peers, seed };
         command.SetAction(parsed =>
         {
             var samples = new GossipSoak

@@ -5,27 +5,27 @@ using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Benchmarks;
 
-/// <summary><c>sim dht</c>: Kademlia among many peers.</summary>
+/// <summary>The <c>sim dht</c> command, which simulates Kademlia on many peers.</summary>
 internal static class SimDhtCommand
 {
     public static Command Create(Option<bool> json)
     {
         var peers = new Option<int[]>("--peers")
         {
-            Description = "Peers; several numbers make several runs.",
+            Description = "The number of peers. Pass several values to run one simulation for each.",
             DefaultValueFactory = _ => [1000],
             AllowMultipleArgumentsPerToken = true,
         };
-        var lookups = new Option<int>("--lookups") { Description = "Records that are put by one peer and got by another.", DefaultValueFactory = _ => 1000 };
-        var loss = new Option<double>("--loss") { Description = "Share of packets that vanish." };
+        var lookups = new Option<int>("--lookups") { Description = "The number of records. Each is stored by one peer and looked up by another.", DefaultValueFactory = _ => 1000 };
+        var loss = new Option<double>("--loss") { Description = "The fraction of packets that are lost." };
         var churn = new Option<double>("--churn")
         {
-            Description = "Share of the peers that leave per minute; they come back after a minute on average, knowing nothing.",
+            Description = "The fraction of peers that leave per minute. They rejoin with empty state after one minute on average.",
         };
-        var paths = new Option<int>("--paths") { Description = "Disjoint paths of a lookup.", DefaultValueFactory = _ => new KademliaOptions().DisjointPaths };
-        var seed = new Option<int>("--seed") { Description = "Seed of everything that is random.", DefaultValueFactory = _ => 1 };
-        var plot = new Option<FileInfo?>("--plot") { Description = "Writes the costs over the number of peers to this file, as SVG." };
-        var command = new Command("dht", "Kademlia among many peers: success, hops and messages per lookup, latency.")
+        var paths = new Option<int>("--paths") { Description = "The number of disjoint paths per lookup.", DefaultValueFactory = _ => new KademliaOptions().DisjointPaths };
+        var seed = new Option<int>("--seed") { Description = "The random seed.", DefaultValueFactory = _ => 1 };
+        var plot = new Option<FileInfo?>("--plot") { Description = "Write an SVG plot of cost against the number of peers to this file." };
+        var command = new Command("dht", "Simulate Kademlia on many peers and report the success rate, hops, messages and latency of lookups.")
         {
             peers,
             lookups,

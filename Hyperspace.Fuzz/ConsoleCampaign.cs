@@ -3,7 +3,7 @@ using Hyperspace.Fuzz.Engine;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>A campaign that prints how it goes, keeps its findings in the source tree, and gives up an input that never ends.</summary>
+/// <summary>Runs a fuzzing campaign that prints its progress, saves findings in the source tree, and exits if an input hangs.</summary>
 internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options)
 {
     private static readonly TimeSpan Hang = TimeSpan.FromSeconds(60);
@@ -11,12 +11,12 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
     private const int SecondsBetweenLines = 30;
     private readonly CorpusFolder _corpus = CorpusFolder.Of(target);
 
-    /// <summary>Runs to the end; false when something was found.</summary>
+    /// <summary>Runs the campaign to completion. Returns false if there were findings.</summary>
     public bool Run(bool minimise)
     {
         using var last = new LastInput(target.Name);
         var campaign = new Campaign(target, options) { Found = Found, Executing = last.Write };
-        Console.WriteLine($"{target.Name}: seed {options.Seed}, {_corpus.Read().Count} inputs in the corpus; the input at hand is in {last.Path}");
+        Console.WriteLine($"{target.Name}: seed {options.Seed}, {_corpus.Read().Count} inputs in the corpus; the current input is written to {last.Path}");
         var ticks = 0;
         using (new Timer(_ => Watch(campaign, ++ticks), null, Interval, Interval))
         {
@@ -28,7 +28,7 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
         {
             var essence = campaign.Essence();
             _corpus.Replace(essence);
-            Console.WriteLine($"{target.Name}: {essence.Count} inputs, {essence.Sum(e => (long)e.Length)} bytes kept as its corpus");
+            Console.WriteLine($"{target.Name}: saved a corpus of {essence.Count} inputs, {essence.Sum(e => (long)e.Length)} bytes");
         }
 
         return campaign.Findings.Count == 0;
@@ -38,7 +38,7 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
     {
         if (campaign.Current is var (input, since) && since > Hang)
         {
-            Found(input, new Finding("hang", $"An input did not end within {Hang.TotalSeconds} s."));
+            Found(input, new Finding("hang", $"An input did not finish within {Hang.TotalSeconds} s."));
             Environment.Exit(3);
         }
 
@@ -50,7 +50,7 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
 
     private void Found(byte[] input, Finding finding)
     {
-        Console.WriteLine($"{target.Name}: FOUND {finding.Kind}, input kept as {_corpus.AddCrash(input)}: {Convert.ToHexStringLower(input)}");
+        Console.WriteLine($"{target.Name}: FOUND {finding.Kind}, input saved as {_corpus.AddCrash(input)}: {Convert.ToHexStringLower(input)}");
         Console.WriteLine(finding.Detail);
     }
 

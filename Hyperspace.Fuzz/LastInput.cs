@@ -2,7 +2,9 @@ using System.IO.MemoryMappedFiles;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>The input at hand in a mapped file: it is there even when the process dies of it (an overflown stack cannot be caught).</summary>
+/// <summary>
+/// Stores the current input in a memory-mapped file, so that it survives a crash of the process. A stack overflow, for example, cannot be caught.
+/// </summary>
 internal sealed class LastInput : IDisposable
 {
     private const int LengthPrefix = 4;
@@ -17,10 +19,10 @@ internal sealed class LastInput : IDisposable
         _view = _file.CreateViewAccessor();
     }
 
-    /// <summary>The file: an int32 length, then the input.</summary>
+    /// <summary>The path of the file, which contains an int32 length followed by the input.</summary>
     public string Path { get; }
 
-    /// <summary>Notes the input that will be executed next.</summary>
+    /// <summary>Records the input that is about to be executed.</summary>
     public void Write(byte[] input)
     {
         var length = Math.Min(input.Length, Capacity - LengthPrefix);

@@ -2,19 +2,19 @@ using System.CommandLine;
 using Hyperspace.Fuzz;
 using Hyperspace.Fuzz.Engine;
 
-// Searches for inputs that the decoders of Hyperspace.Libp2p cannot bear; see ADR-0015.
-var target = new Argument<string?>("target") { Description = "The decoder to test; without one, all are listed.", Arity = ArgumentArity.ZeroOrOne };
-var all = new Option<bool>("--all") { Description = "All targets, one after the other." };
-var minutes = new Option<double>("--minutes") { Description = "How long each target runs.", DefaultValueFactory = _ => 10 };
-var seed = new Option<int?>("--seed") { Description = "Seed of the random choices; a new one when absent." };
-var minimise = new Option<bool>("--minimise") { Description = "Afterwards replace the corpus in the source tree by the fewest inputs that take all edges." };
-var root = new RootCommand("Coverage-guided fuzzing of every libp2p decoder.") { target, all, minutes, seed, minimise };
+// // Fuzzes the decoders of Hyperspace.Libp2p. See ADR-0015.
+var target = new Argument<string?>("target") { Description = "The decoder to fuzz. If omitted, all targets are listed.", Arity = ArgumentArity.ZeroOrOne };
+var all = new Option<bool>("--all") { Description = "Fuzz all targets in sequence." };
+var minutes = new Option<double>("--minutes") { Description = "The time to fuzz each target, in minutes.", DefaultValueFactory = _ => 10 };
+var seed = new Option<int?>("--seed") { Description = "The random seed (default: a new seed for each run)." };
+var minimise = new Option<bool>("--minimise") { Description = "After fuzzing, replace the corpus in the source tree with the fewest inputs that cover all edges." };
+var root = new RootCommand("Run coverage-guided fuzzing on the libp2p decoders.") { target, all, minutes, seed, minimise };
 root.SetAction(parsed =>
 {
     var chosen = parsed.GetValue(all) ? Targets.All : [.. Targets.All.Where(t => t.Name == parsed.GetValue(target))];
     if (chosen.Count == 0)
     {
-        Console.Error.WriteLine($"Name one of: {string.Join(", ", Targets.All.Select(t => t.Name))}; or --all.");
+        Console.Error.WriteLine($"Specify --all or one of these targets: {string.Join(", ", Targets.All.Select(t => t.Name))}.");
         return 2;
     }
 
@@ -31,5 +31,5 @@ root.SetAction(parsed =>
     return failed ? 1 : 0;
 });
 
-// Everything runs in a second copy of this program whose library is instrumented.
+// // Everything runs in a second copy of this program that is bound to the instrumented library.
 return InstrumentedLibrary.IsEntered ? root.Parse(args).Invoke() : (int)new InstrumentedLibrary().Program.EntryPoint!.Invoke(null, [args])!;

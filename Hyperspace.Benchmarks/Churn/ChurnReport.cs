@@ -5,26 +5,26 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Churn;
 
-/// <summary>The peer at one moment.</summary>
-/// <param name="Seconds">Since the start.</param>
-/// <param name="RssMiB">Resident memory.</param>
-/// <param name="HeapMiB">Live managed memory, after a full collection.</param>
-/// <param name="Handles">Open file descriptors.</param>
-/// <param name="Streams">Streams over all connections.</param>
-/// <param name="Connections">Connections.</param>
-/// <param name="Delivered">Gossip messages received since the start.</param>
-/// <param name="Partners">js peers started so far.</param>
+/// <summary>A snapshot of the resource usage of the peer under test.</summary>
+/// <param name="Seconds">The seconds since the soak test started.</param>
+/// <param name="RssMiB">The resident memory, in MiB.</param>
+/// <param name="HeapMiB">The live managed memory after a full garbage collection, in MiB.</param>
+/// <param name="Handles">The number of open file descriptors.</param>
+/// <param name="Streams">The number of streams across all connections.</param>
+/// <param name="Connections">The number of connections.</param>
+/// <param name="Delivered">The number of gossip messages received since the start.</param>
+/// <param name="Partners">The number of js-libp2p peers started so far.</param>
 internal sealed record ChurnSample(double Seconds, double RssMiB, double HeapMiB, int Handles, int Streams, int Connections, long Delivered, int Partners);
 
 /// <summary>
-/// A soak's samples, and whether they are flat: by a straight line through those after the first third, nothing grows by more than what is
-/// allowed over that time.
+/// The samples of a soak test, and whether resource usage is flat. Usage is flat if no metric grows by more than its allowance along a line fitted to the last
+/// two thirds of the samples.
 /// </summary>
 internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings, int Failures)
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);
 
-    // Of the mean, or a little in absolute terms: what comes and goes makes any line lean somewhat.
+    // // The allowance is a fraction of the mean, with a small absolute minimum, because churn gives every fitted line some slope.
     private static readonly (string Name, Func<ChurnSample, double> Of, double Share, double AtLeast)[] Watched =
     [
         ("resident memory, MiB", s => s.RssMiB, 0.05, 4),
@@ -57,8 +57,8 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
     public string ToMarkdown()
     {
         var text = new StringBuilder(
-            $"{LoopReport.Machine()}\n\n| s | RSS, MiB | heap, MiB | handles | streams | connections | messages | js peers so far "
-                + "|\n|---|---|---|---|---|---|---|---|\n"
+            $"{LoopReport.Machine()}\n\n| s | RSS, MiB | heap, MiB | handles | streams | connections | messages | js peers started "
+                + $"|\n|---|---|---|---|---|---|---|---|\n"
         );
         foreach (var s in Samples)
         {
@@ -70,7 +70,7 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
 
         text.Append(
             CultureInfo.InvariantCulture,
-            $"\n{Pings} pings, {Failures} commands that failed\n\n| after warm-up | grew by | allowed |\n|---|---|---|\n"
+            $"\n{Pings} pings, {Failures} failed commands\n\n| after warm-up | growth | allowed |\n|---|---|---|\n"
         );
         foreach (var (name, growth, allowed) in Growths())
         {
@@ -86,7 +86,7 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
         return Watched.Select(w => (w.Name, Slope(after, w.Of) * (after[^1].Seconds - after[0].Seconds), Math.Max(w.AtLeast, w.Share * after.Average(w.Of))));
     }
 
-    /// <summary>Least squares, per second.</summary>
+    /// <summary>Returns the least-squares slope of a metric, per second.</summary>
     private static double Slope(IReadOnlyList<ChurnSample> samples, Func<ChurnSample, double> of)
     {
         var (x, y) = (samples.Average(s => s.Seconds), samples.Average(of));

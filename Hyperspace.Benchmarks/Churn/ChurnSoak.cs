@@ -5,8 +5,8 @@ using Hyperspace.Tests.Interop;
 namespace Hyperspace.Benchmarks.Churn;
 
 /// <summary>
-/// One <c>hyperspace net</c> peer among js peers of both version lines that come, gossip, ping, echo, and leave: half of them close the
-/// connection, the others are killed.
+/// A soak test that runs one <c>hyperspace net</c> peer while js-libp2p peers of both major versions join, gossip, ping, echo and leave. Half of the js-libp2p
+/// peers close the connection, and the other half are killed.
 /// </summary>
 internal sealed class ChurnSoak
 {
@@ -23,7 +23,7 @@ internal sealed class ChurnSoak
     private int _pings;
     private int _failures;
 
-    /// <exception cref="InvalidOperationException">js-libp2p cannot be installed here.</exception>
+    /// <exception cref="InvalidOperationException">js-libp2p cannot be installed on this machine.</exception>
     public async Task<ChurnReport> RunAsync(TimeSpan duration, Action<string> tell, CancellationToken cancellationToken)
     {
         foreach (var line in (int[])[2, 3])
@@ -96,7 +96,7 @@ internal sealed class ChurnSoak
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
-                // The soak is over.
+                // // The soak test has ended.
             }
             catch (InvalidOperationException e)
             {
@@ -144,7 +144,7 @@ internal sealed class ChurnSoak
 
         if ((await js.CallAsync("received", new { topic = Topic })).GetProperty("count").GetInt64() == 0)
         {
-            throw new InvalidOperationException("A js peer got no gossip in its life.");
+            throw new InvalidOperationException("A js-libp2p peer received no gossip during its lifetime.");
         }
 
         if (goodbye)
@@ -153,6 +153,6 @@ internal sealed class ChurnSoak
         }
     }
 
-    /// <summary>Publishing ends with the process that does it.</summary>
+    /// <summary>Observes and ignores the failure of a publish command, which ends only when its process exits.</summary>
     private static void Forget(Task publishing) => publishing.ContinueWith(t => t.Exception, TaskContinuationOptions.OnlyOnFaulted);
 }

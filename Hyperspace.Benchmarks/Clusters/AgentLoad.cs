@@ -8,7 +8,8 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// Agents at whichever process runs the payee: one begins sessions, one records runs, one stores notes. What was acknowledged is looked for at the end.
+/// A workload of three agents that call the payee's current leader. One begins sessions, one records runs and one stores notes. Every acknowledged write is
+/// verified at the end.
 /// </summary>
 internal sealed class AgentLoad(PaidPair pair, Silences silences)
 {
@@ -39,13 +40,13 @@ internal sealed class AgentLoad(PaidPair pair, Silences silences)
 
     private sealed record Work(string Name, string Method, Func<int, JsonObject> Parameters, string Id, string Find, string By);
 
-    /// <summary>How much was acknowledged.</summary>
+    /// <summary>The number of acknowledged writes.</summary>
     public int Acknowledged => _acknowledged.Count;
 
-    /// <summary>Works until the token.</summary>
+    /// <summary>Runs the agents until the token is canceled.</summary>
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(All.Select(work => RunAsync(work, stop)));
 
-    /// <summary>What was acknowledged and is not there, of each kind.</summary>
+    /// <summary>Returns the number of acknowledged writes of each kind that can no longer be found.</summary>
     public async Task<IReadOnlyList<Figure>> LossesAsync()
     {
         var lost = new ConcurrentBag<Work>();
@@ -69,7 +70,7 @@ internal sealed class AgentLoad(PaidPair pair, Silences silences)
         return
         [
             .. All.Select(work => new Figure(
-                $"acknowledged {work.Name} that are lost",
+                $"acknowledged {work.Name} lost",
                 lost.Count(one => one == work),
                 $"of {_acknowledged.Count(one => one.Work == work)}",
                 AtMost: 0
@@ -90,7 +91,7 @@ internal sealed class AgentLoad(PaidPair pair, Silences silences)
             }
             catch (Exception e) when (e is CommandException or ObjectDisposedException)
             {
-                // The process that it asked is gone, or its database; the next call may find another one.
+                // // The process or its database is down. The next call may reach another process.
             }
 
             await Task.Delay(Pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -11,16 +11,16 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// Buyers, each of which calls a paid tool again and again. A call that breaks off is repeated with its key until its fate is known.
+/// A workload of buyers that each call a paid tool in a loop. An interrupted call is retried with the same idempotency key until its outcome is known.
 /// </summary>
-/// <param name="pair">The peers.</param>
-/// <param name="silences">Told of answers.</param>
-/// <param name="isReversed">False: the payers buy from the payee. True: agents at the payee buy from the payers, which offer the tool, too.</param>
+/// <param name="pair">The payee and its payers.</param>
+/// <param name="silences">The tracker that records each successful response.</param>
+/// <param name="isReversed">If false, the payers buy from the payee. If true, agents on the payee buy from the payers, which also offer the tool.</param>
 internal sealed class BuyerLoad(PaidPair pair, Silences silences, bool isReversed = false)
 {
     private const decimal Budget = 900;
 
-    // A session has 10,000 steps at most, and each attempt that fails is one.
+    // // A session has at most 10,000 steps, and each failed attempt counts as a step.
     private const int CallsOfSession = 1000;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
@@ -28,58 +28,58 @@ internal sealed class BuyerLoad(PaidPair pair, Silences silences, bool isReverse
     private readonly ConcurrentQueue<(ChildPeer Other, string Id)> _sessions = new();
     private int _started;
 
-    /// <summary>What became of a call.</summary>
+    /// <summary>The final outcome of a call.</summary>
     private enum Fate
     {
-        /// <summary>It was paid, and gave what the tool says.</summary>
+        /// <summary>The call was paid and returned the tool's result.</summary>
         Answered,
 
-        /// <summary>The tool failed, and the price was given back.</summary>
+        /// <summary>The tool failed, and the price was refunded.</summary>
         GivenBack,
 
-        /// <summary>It was paid, and the process that served it died with the result.</summary>
+        /// <summary>The call was paid, but the process that served it died before returning the result.</summary>
         Lost,
 
-        /// <summary>It was not paid, and the provider was gone before it said whether it ran.</summary>
+        /// <summary>The call was not paid, and the provider went down before reporting whether the tool ran.</summary>
         Unpaid,
 
-        /// <summary>Nobody said in time.</summary>
+        /// <summary>The outcome was not reported before the timeout.</summary>
         Unknown,
     }
 
-    /// <summary>Paid calls that gave what the tool says.</summary>
+    /// <summary>The number of paid calls that returned the tool's result.</summary>
     public int Answered => Of(Fate.Answered);
 
-    /// <summary>Calls until the token, and then until each call's fate is known: one buyer for each of the pair's payers.</summary>
+    /// <summary>Runs one buyer for each payer until the token is canceled and the outcome of every call is known.</summary>
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(pair.Payers.Select(other => RunAsync(other, stop)));
 
-    /// <summary>Whether both sides know of the same payments, and each call was paid once.</summary>
+    /// <summary>Checks that both sides recorded the same payments and that each call was paid once.</summary>
     public async Task<IReadOnlyList<Figure>> BooksAsync()
     {
-        await pair.UntilAsync("nothing is in flight or reserved", async () =>
+        await pair.UntilAsync("no payment is in flight or reserved", async () =>
             !(await ChannelsAsync("payer")).Any(channel => channel.InFlight) && await OfBudgetsAsync("reserved") == 0
         );
 
-        // Neither has what was given back in it.
+        // // Both totals exclude refunds.
         var paid = (await ChannelsAsync("payer")).Sum(channel => channel.Accepted);
         var earned = (await ChannelsAsync("payee")).Sum(channel => channel.Spent);
 
-        // A call whose result was lost was paid, unless its price came back later.
+        // // A call whose result was lost counts as paid, unless it was refunded later.
         var calls = paid / PaidPair.Price;
         var amiss = Math.Max(0, Math.Max(calls - Answered - Of(Fate.Lost), Answered - calls));
         var spent = await OfBudgetsAsync("spent");
         var audits = await Task.WhenAll(pair.Payers.Append(pair.Payee).Select(peer => peer.Api.CallAsync("ledger.audit")));
         Figure[] figures =
         [
-            new Figure("payments more or fewer than one a call", (double)amiss, $"of {_started}", AtMost: 0),
-            new Figure("runs of the tool beyond one a call", pair.Tool.ServedAgain, $"of {pair.Tool.Served}", AtMost: 0),
-            new Figure("difference between the books of buyer and payee", (double)Math.Abs(paid - earned), "USDC", AtMost: 0),
-            new Figure("difference between what the session and the channel spent", (double)Math.Abs(paid - spent), "USDC", AtMost: 0),
-            new Figure("ledgers that do not balance", audits.Count(audit => !audit!["ok"]!.GetValue<bool>()), $"of {audits.Length}", AtMost: 0),
-            new Figure("calls whose fate nobody said within a minute", Of(Fate.Unknown), $"of {_started}", AtMost: 0),
-            new Figure("calls whose result was lost with the process that was paid", Of(Fate.Lost), $"of {_started}"),
-            new Figure("calls that were given up unpaid", Of(Fate.Unpaid), $"of {_started}"),
-            new Figure("calls that failed and were given back", Of(Fate.GivenBack), $"of {_started}"),
+            new Figure("duplicate or missing payments", (double)amiss, $"of {_started}", AtMost: 0),
+            new Figure("duplicate tool executions", pair.Tool.ServedAgain, $"of {pair.Tool.Served}", AtMost: 0),
+            new Figure("difference between buyer and payee totals", (double)Math.Abs(paid - earned), "USDC", AtMost: 0),
+            new Figure("difference between session and channel spending", (double)Math.Abs(paid - spent), "USDC", AtMost: 0),
+            new Figure("unbalanced ledgers", audits.Count(audit => !audit!["ok"]!.GetValue<bool>()), $"of {audits.Length}", AtMost: 0),
+            new Figure("calls with an unknown outcome after one minute", Of(Fate.Unknown), $"of {_started}", AtMost: 0),
+            new Figure("paid calls whose result was lost with the process", Of(Fate.Lost), $"of {_started}"),
+            new Figure("calls abandoned without payment", Of(Fate.Unpaid), $"of {_started}"),
+            new Figure("failed and refunded calls", Of(Fate.GivenBack), $"of {_started}"),
         ];
         return [.. figures.Select(figure => figure with { Name = $"{(isReversed ? "bought" : "sold")}: {figure.Name}" })];
     }
@@ -87,7 +87,7 @@ internal sealed class BuyerLoad(PaidPair pair, Silences silences, bool isReverse
     private Task<(decimal Accepted, decimal Spent, bool InFlight)[]> ChannelsAsync(string side) =>
         Task.WhenAll((side == "payer" == isReversed ? [pair.Payee] : pair.Payers).Select(peer => PaidPair.ChannelAsync(peer, side)));
 
-    /// <summary>Where the buyer is that trades with one of the payers, now.</summary>
+    /// <summary>Returns the current API client of the buyer in the trade with the given payer.</summary>
     private ApiClient BuyerOf(ChildPeer other) => (isReversed ? pair.Payee : other).Api;
 
     private async Task<decimal> OfBudgetsAsync(string part) =>
@@ -130,7 +130,7 @@ internal sealed class BuyerLoad(PaidPair pair, Silences silences, bool isReverse
             }
             catch (Exception e) when (e is CommandException or ObjectDisposedException && asking.Elapsed < Patience)
             {
-                // The process that it asked is gone; the next call may find another one.
+                // // The process is down. The next call may reach another process.
             }
         }
     }
@@ -167,7 +167,7 @@ internal sealed class BuyerLoad(PaidPair pair, Silences silences, bool isReverse
             }
             catch (Exception e) when (e is CommandException or ObjectDisposedException)
             {
-                // Nobody could be asked; the same key is not paid twice.
+                // // No process was reachable. Retrying is safe because an idempotency key is never paid twice.
             }
         }
 

@@ -5,27 +5,28 @@ using Hyperspace.Tests.Clusters;
 
 namespace Hyperspace.Benchmarks.Clusters;
 
-/// <summary><c>cluster</c>: whether a peer of three processes loses anything while they are killed and stopped.</summary>
+/// <summary>The <c>cluster</c> command, which checks that a peer with three processes loses no data while the processes are killed and stopped.</summary>
 internal static class ClusterCommand
 {
     public static Command Create(Option<bool> json, Option<double> minutes)
     {
         var baseline = new Option<DirectoryInfo?>("--baseline")
         {
-            Description = "A checkout with a release build of an older commit, or a folder with its hyperspace.dll: the processes are of both builds in turns.",
+            Description = "A checkout with a release build of an older commit, or a folder that contains its hyperspace.dll. "
+                + "The processes alternate between the two builds.",
         };
         var tools = new Option<bool>("--tools")
         {
-            Description = "Only: how many calls an MCP server answers that computes on one thread, run by one process and by two.",
+            Description = "Measure only the throughput of a single-threaded, CPU-bound MCP server when run by one process and by two.",
         };
         var throughput = new Option<bool>("--throughput")
         {
-            Description = "Only: paid calls a second with one, two and three processes, beside one that keeps its journals in SQLite.",
+            Description = "Measure only paid calls per second with one, two and three processes, compared with one process that stores its journals in SQLite.",
         };
         var command = new Command(
             "cluster",
-            "Paid calls, sessions, runs and notes at a peer of three processes on PostgreSQL, which are killed and stopped in turn, as the database "
-                + "is restarted; ends with 1 when a goal is missed."
+            "Run paid calls, sessions, runs and notes against a three-process peer on PostgreSQL while killing and stopping its processes and "
+                + "restarting the database. Exit with code 1 if a target is missed."
         )
         {
             minutes,
@@ -39,7 +40,7 @@ internal static class ClusterCommand
                 var older = parsed.GetValue(baseline) is { } folder ? OtherBuild.ProgramIn(folder) : null;
                 if (older is null && parsed.GetValue(baseline) is { } empty)
                 {
-                    Console.Error.WriteLine($"{empty} has no release build of Hyperspace.Host.");
+                    Console.Error.WriteLine($"No release build of Hyperspace.Host was found in {empty}.");
                     return 1;
                 }
 
@@ -59,7 +60,7 @@ internal static class ClusterCommand
                         : await new ClusterScenario(server, tell, older).RunAsync(TimeSpan.FromMinutes(parsed.GetValue(minutes)), cancellationToken);
                     Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                     var missed = report.Figures.Where(figure => figure.Met == false).ToList();
-                    missed.ForEach(figure => Console.Error.WriteLine($"Missed: {figure.Name}: {LoopReport.Number(figure.Value)} {figure.Unit}, {figure.Bar}"));
+                    missed.ForEach(figure => Console.Error.WriteLine($"Target missed: {figure.Name}: {LoopReport.Number(figure.Value)} {figure.Unit}, target {figure.Bar}"));
                     return missed.Count == 0 ? 0 : 1;
                 }
                 finally

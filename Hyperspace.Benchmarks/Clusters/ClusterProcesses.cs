@@ -8,15 +8,15 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// The processes of the pair's payee: one runs it, and the others stand by. Each that ends is started again, with the build that does not run the peer if
-/// there are two.
+/// Manages the processes of the payee: one leader and its followers. Each process that exits is restarted. If two builds are in use, the process restarts with
+/// the build that the leader does not run.
 /// </summary>
 internal sealed class ClusterProcesses : IAsyncDisposable
 {
-    // A process warms up first, beside the load.
+    // // A process first warms up, while competing with the workload for CPU.
     private const int JoinSeconds = 180;
 
-    // A start takes a core for a second, which on a machine of its own it would not take from the process that takes over.
+    // // Starting a process uses a core for a second. The delay keeps that from slowing the new leader, which would not be affected on a separate machine.
     private static readonly TimeSpan BeforeRestart = TimeSpan.FromSeconds(2);
     private readonly HashSet<int> _ended = [];
     private readonly PaidPair _pair;
@@ -31,13 +31,13 @@ internal sealed class ClusterProcesses : IAsyncDisposable
 
     private sealed record Place(string Data, bool IsOlder);
 
-    /// <summary>How often this build took over from the older one.</summary>
+    /// <summary>The number of failovers from the older build to this build.</summary>
     public int Upgrades { get; private set; }
 
-    /// <summary>How often the older build took over from this one.</summary>
+    /// <summary>The number of failovers from this build to the older build.</summary>
     public int Downgrades { get; private set; }
 
-    /// <summary>The variables that make a process one of them.</summary>
+    /// <summary>Returns the environment variables that make a process part of the cluster.</summary>
     public static Dictionary<string, string> Environment(string database) =>
         new()
         {
@@ -46,11 +46,11 @@ internal sealed class ClusterProcesses : IAsyncDisposable
             ["HYPERSPACE_MAX_CREDIT"] = "1000",
         };
 
-    /// <summary>Has others stand by for the payee, which runs with <see cref="Environment"/>.</summary>
-    /// <param name="pair">Has the payee.</param>
-    /// <param name="database">Its database.</param>
-    /// <param name="others">How many.</param>
-    /// <param name="older">The program of the payee, if that is an older build.</param>
+    /// <summary>Starts followers for the payee, which must already run with the variables from <see cref="Environment"/>.</summary>
+    /// <param name="pair">The pair that contains the payee.</param>
+    /// <param name="database">The payee's database.</param>
+    /// <param name="others">The number of followers to start.</param>
+    /// <param name="older">The payee's program if the payee runs an older build, or null otherwise.</param>
     public static async Task<ClusterProcesses> StartAsync(PaidPair pair, string database, int others, string? older = null)
     {
         var processes = new ClusterProcesses(pair, database, older);
@@ -62,7 +62,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         return processes;
     }
 
-    /// <summary>Has one more stand by, with a data directory of its own; before the first is replaced.</summary>
+    /// <summary>Starts another follower with its own data directory. Must be called before the first leader is replaced.</summary>
     private Task AddAsync()
     {
         var data = Directory.CreateDirectory($"{_pair.PayeeData}-{_standing.Count + 1}").FullName;
@@ -70,7 +70,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         return StandByAsync(new Place(data, IsOlder: false));
     }
 
-    /// <summary>Ends the process that runs the peer, and returns when another one does.</summary>
+    /// <summary>Kills or stops the leader, waits for the failover, and restarts the old leader as a follower.</summary>
     public async Task ReplaceAsync(bool isKilled)
     {
         var (former, place) = (_pair.Payee, _active);
@@ -85,11 +85,11 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         await StandByAsync(place with { IsOlder = _older is not null && !_active.IsOlder });
     }
 
-    /// <summary>Returns when all that stand by share the work.</summary>
+    /// <summary>Waits until all followers have joined the cluster as members that share the work.</summary>
     public Task JoinedAsync() =>
         Eventually.SeenAsync(ReadAsync, all => all.Count(process => process is { IsMember: true, IsSilent: false }) == _standing.Count, JoinSeconds);
 
-    /// <summary>The id of a member that serves buyers just now, as soon as there is one.</summary>
+    /// <summary>Waits until a member is serving buyers, and returns its process ID.</summary>
     public async Task<int> BusyMemberAsync()
     {
         var before = (await ReadAsync()).ToLookup(process => process.ProcessId, process => process.Served);
@@ -97,13 +97,13 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         return (await Eventually.SeenAsync(ReadAsync, all => all.Any(IsBusy), JoinSeconds)).First(IsBusy).ProcessId;
     }
 
-    /// <summary>Ends a process that shares the work, and starts it again.</summary>
+    /// <summary>Kills or stops a cluster member, and then restarts it.</summary>
     public async Task ReplaceMemberAsync(int processId, bool isKilled)
     {
         _ended.Add(processId);
         await LocalPostgres.RunAsync("kill", isKilled ? "-KILL" : "-TERM", $"{processId}");
 
-        // It has ended without ever running the peer.
+        // // The member's start task ends because the process exited without ever becoming the leader.
         var former = await Task.WhenAny(_standing.Keys);
         await ((Task)former).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _standing.Remove(former, out var place);
@@ -137,7 +137,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         await Eventually.SeenAsync(ReadAsync, all => all.Count(process => !process.IsActive) == _standing.Count, JoinSeconds);
     }
 
-    /// <summary>Without those that were killed, which the table has for a while.</summary>
+    /// <summary>Reads the process table, excluding killed processes, which stay in the table for a while.</summary>
     private async Task<IReadOnlyList<PeerMember>> ReadAsync() =>
         [.. (await PeerMember.ReadAsync(LocalPostgres.Parse(_database), default)).Where(process => !_ended.Contains(process.ProcessId))];
 }

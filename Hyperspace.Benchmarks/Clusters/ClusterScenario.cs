@@ -7,12 +7,15 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// A peer of three processes sells a tool to buyers outside, buys theirs, and keeps what agents record, while its gateway and its members are killed and
-/// stopped and its database is restarted, in turn. At the end everything that was acknowledged is looked for.
+/// A fault injection scenario for a peer with three processes. The peer sells a tool to external buyers, buys their tool and stores data for agents. Meanwhile
+/// its leader and members are killed and stopped, and its database is restarted, in rotation. Every acknowledged write is verified at the end.
 /// </summary>
-/// <param name="server">Has the peer's database.</param>
-/// <param name="tell">Told how far it is.</param>
-/// <param name="older">The <c>hyperspace.dll</c> of an older build, which runs half of the processes: those are only told to stop. Null: there is none.</param>
+/// <param name="server">The server that hosts the peer's database.</param>
+/// <param name="tell">Receives progress messages.</param>
+/// <param name="older">
+/// The <c>hyperspace.dll</c> of an older build that half of the processes run, or null to use only this build. With an older build, processes are only stopped
+/// gracefully.
+/// </param>
 internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell, string? older = null)
 {
     private const int Standing = 2;
@@ -22,26 +25,26 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell,
     private static readonly Goal[] Goals =
     [
         new(Disturbance.KillMember, "a member was killed", 20, 30),
-        new(Disturbance.Kill, "the gateway was killed", 20, 30),
-        new(Disturbance.LeaveMember, "a member was told to stop", 2, 2),
-        new(Disturbance.Leave, "the gateway was told to stop", 2, 2),
+        new(Disturbance.Kill, "the leader was killed", 20, 30),
+        new(Disturbance.LeaveMember, "a member was stopped gracefully", 2, 2),
+        new(Disturbance.Leave, "the leader was stopped gracefully", 2, 2),
         new(Disturbance.Restart, "the database restarted", 5, 5),
     ];
 
-    // How long it takes is the older build's matter, too.
-    private static readonly Goal[] GoalsOfUpgrades = [new(Disturbance.Leave, "a process was told to stop", null, null)];
+    // // There is no downtime target, because the downtime also depends on the older build.
+    private static readonly Goal[] GoalsOfUpgrades = [new(Disturbance.Leave, "a process was stopped gracefully", null, null)];
 
     private readonly Action<string> _tell = tell;
     private readonly Silences _ofAgents = new(tell);
     private readonly Silences _ofBuyers = new(tell);
 
-    /// <summary>The longest silence of an agent and of a buyer, in seconds.</summary>
+    /// <summary>The maximum downtime, in seconds, that an agent and a buyer may see after one kind of fault.</summary>
     private sealed record Goal(Disturbance Disturbance, string Name, double? ForAgents, double? ForBuyers);
 
-    /// <summary>Between two disturbances everybody works, and who stands by anew warms up.</summary>
+    /// <summary>The interval between faults, during which the workloads run and a restarted follower warms up.</summary>
     public TimeSpan Calm { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Disturbs the peer until the time is over, each way once at least.</summary>
+    /// <summary>Injects faults until the duration has elapsed and every kind of fault has occurred at least once.</summary>
     public async Task<LoopReport> RunAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
         var database = await server.CreateDatabaseAsync();
@@ -81,7 +84,8 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell,
             _tell(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{clock.Elapsed.TotalSeconds:0} s: {name}; {buyers.Answered} calls sold, {own.Answered} bought, {agents.Acknowledged} things recorded"
+                    $"{clock.Elapsed.TotalSeconds:0} s: {name}; {buyers.Answered} calls sold, {own.Answered} bought, {agents.Acknowledged} writes "
+                        + $"acknowledged"
                 )
             );
         }
@@ -98,7 +102,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell,
         ]);
     }
 
-    /// <summary>The time that others take to end is no silence.</summary>
+    /// <summary>Stops tracking downtime as soon as a workload ends, so that waiting for other workloads does not count as downtime.</summary>
     private static async Task EndAfterAsync(Task load, Silences silences)
     {
         await load;
@@ -107,18 +111,18 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell,
 
     private static Figure[] UpgradesOf(ClusterProcesses processes) =>
         [
-            new("takeovers by this build from the older one", processes.Upgrades, "", AtLeast: 1),
-            new("takeovers by the older build from this one", processes.Downgrades, "", AtLeast: 1),
+            new("failovers from the older build to this build", processes.Upgrades, "", AtLeast: 1),
+            new("failovers from this build to the older build", processes.Downgrades, "", AtLeast: 1),
         ];
 
     private Figure[] SilencesOf(Goal goal, int count) =>
         [
             new(
-                $"longest time without an answer for an agent after {goal.Name}, {count}×",
+                $"maximum agent downtime after {goal.Name}, {count}×",
                 _ofAgents.SecondsAfter(goal.Disturbance),
                 "s",
                 AtMost: goal.ForAgents
             ),
-            new($"the same for a buyer outside after {goal.Name}", _ofBuyers.SecondsAfter(goal.Disturbance), "s", AtMost: goal.ForBuyers),
+            new($"maximum external buyer downtime after {goal.Name}", _ofBuyers.SecondsAfter(goal.Disturbance), "s", AtMost: goal.ForBuyers),
         ];
 }

@@ -10,17 +10,17 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Clusters;
 
-/// <summary>How many calls an MCP server answers that computes on one thread, when one process of a peer runs it, and when a second one does, too.</summary>
+/// <summary>Measures the throughput of a single-threaded, CPU-bound MCP server when one process of a peer runs it and when two processes do.</summary>
 internal sealed class SharedToolsPart(LocalPostgres server)
 {
     private const int Callers = 8;
     private const int Rounds = 20_000;
     private static readonly TimeSpan Measured = TimeSpan.FromSeconds(8);
 
-    // Who stands by anew warms up.
+    // // Lets a newly started follower warm up.
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(15);
 
-    /// <summary>Measures both, one after the other.</summary>
+    /// <summary>Measures the throughput with one process, and then with two.</summary>
     public async Task<LoopReport> RunAsync(CancellationToken cancellationToken)
     {
         var database = await server.CreateDatabaseAsync();
@@ -46,7 +46,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
             await PerSecondAsync(peer, tools, cancellationToken);
             var both = await PerSecondAsync(peer, tools, cancellationToken);
             return new LoopReport([
-                new Figure("calls of a server that computes on one thread, run by two processes", both, "/s", alone, "one process", RatioAtLeast: 1.5),
+                new Figure("calls to a single-threaded, CPU-bound server, run by two processes", both, "/s", alone, "one process", RatioAtLeast: 1.5),
             ]);
         }
         finally

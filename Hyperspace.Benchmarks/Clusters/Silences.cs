@@ -3,30 +3,30 @@ using System.Globalization;
 
 namespace Hyperspace.Benchmarks.Clusters;
 
-/// <summary>What is done to the peer.</summary>
+/// <summary>A fault that is injected into a multi-process peer.</summary>
 internal enum Disturbance
 {
-    /// <summary>Nothing yet.</summary>
+    /// <summary>No fault has been injected yet.</summary>
     None,
 
-    /// <summary>The process that runs it is killed.</summary>
+    /// <summary>The leader is killed.</summary>
     Kill,
 
-    /// <summary>The process that runs it is told to stop.</summary>
+    /// <summary>The leader is stopped gracefully.</summary>
     Leave,
 
-    /// <summary>A process that shares the work is killed.</summary>
+    /// <summary>A cluster member is killed.</summary>
     KillMember,
 
-    /// <summary>A process that shares the work is told to stop.</summary>
+    /// <summary>A cluster member is stopped gracefully.</summary>
     LeaveMember,
 
-    /// <summary>Its database restarts.</summary>
+    /// <summary>The peer's database is restarted.</summary>
     Restart,
 }
 
-/// <summary>The longest time that a caller was without an answer after each kind of disturbance. Safe for concurrent use.</summary>
-/// <param name="tell">Told of each long one.</param>
+/// <summary>Tracks the longest time that any caller waited for a response after each kind of fault. This type is thread-safe.</summary>
+/// <param name="tell">Receives a message for each long wait.</param>
 internal sealed class Silences(Action<string> tell)
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(1);
@@ -37,7 +37,7 @@ internal sealed class Silences(Action<string> tell)
     private Disturbance _now;
     private long _since = Stopwatch.GetTimestamp();
 
-    /// <summary>Somebody who calls without a pause, and takes the first answer for the begin.</summary>
+    /// <summary>Registers a caller that calls continuously. Tracking starts with the caller's first response.</summary>
     public Caller Add(string name)
     {
         lock (_gate)
@@ -48,7 +48,7 @@ internal sealed class Silences(Action<string> tell)
         }
     }
 
-    /// <summary>Silences that end from now on belong to this disturbance.</summary>
+    /// <summary>Attributes all downtime that ends from now on to the given fault.</summary>
     public void Begin(Disturbance disturbance)
     {
         lock (_gate)
@@ -57,13 +57,13 @@ internal sealed class Silences(Action<string> tell)
         }
     }
 
-    /// <summary>Counts the time since the last answer of those that never got another one.</summary>
+    /// <summary>Counts the time since each caller's last response as downtime, to cover callers that never recovered.</summary>
     public void End()
     {
         _callers.ForEach(caller => caller.EndSilence());
     }
 
-    /// <summary>The longest after a kind of disturbance, in seconds.</summary>
+    /// <summary>Returns the maximum downtime after a kind of fault, in seconds.</summary>
     public double SecondsAfter(Disturbance disturbance)
     {
         lock (_gate)
@@ -76,10 +76,10 @@ internal sealed class Silences(Action<string> tell)
     {
         private long? _last;
 
-        /// <summary>How many answers it got.</summary>
+        /// <summary>The number of responses that the caller received.</summary>
         public int Answers { get; private set; }
 
-        /// <summary>It got an answer.</summary>
+        /// <summary>Records that the caller received a response.</summary>
         public void Answered()
         {
             EndSilence();
@@ -103,7 +103,7 @@ internal sealed class Silences(Action<string> tell)
                     all._tell(
                         string.Create(
                             CultureInfo.InvariantCulture,
-                            $"  {name}: {silence.TotalSeconds:0.0} s without an answer, until {after.TotalSeconds:0.0} s after it"
+                            $"  {name}: no response for {silence.TotalSeconds:0.0} s, until {after.TotalSeconds:0.0} s after the fault"
                         )
                     );
                 }

@@ -6,8 +6,8 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// Paid calls a second that buyers at three other peers get answered by a seller on SQLite, and by sellers of one, two and three processes on PostgreSQL. All
-/// run from the beginning and take turns: the same seller measured a minute later differs by up to two fifths.
+/// Measures paid calls per second from buyers on three other peers to a seller on SQLite, and to sellers with one, two and three processes on PostgreSQL. All
+/// sellers run from the start and are measured in alternation, because the same seller's result can vary by up to 40% within a minute.
 /// </summary>
 internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
 {
@@ -18,10 +18,10 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
     private const decimal Budget = 900;
     private static readonly TimeSpan Turn = TimeSpan.FromSeconds(3);
 
-    // Meanwhile the runtime compiles the calls' code again.
+    // // The runtime recompiles the hot code during this time.
     private static readonly TimeSpan Unmeasured = TimeSpan.FromSeconds(15);
 
-    /// <summary>The median of each seller's turns.</summary>
+    /// <summary>Runs the benchmark and reports the median of each seller's rounds.</summary>
     public async Task<LoopReport> RunAsync(CancellationToken cancellationToken)
     {
         var (sellers, started) = (new List<PaidPair>(), new Stack<IAsyncDisposable>());
@@ -49,7 +49,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
                 .. Enumerable
                     .Range(1, Processes)
                     .Select(count => new Figure(
-                        $"paid calls, {Buyers} at once, {count} on PostgreSQL",
+                        $"paid calls, {Buyers} concurrent, process count {count} on PostgreSQL",
                         medians[count].PerSecond,
                         "/s",
                         medians[0].PerSecond,
@@ -58,7 +58,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
                 .. Enumerable
                     .Range(1, Processes)
                     .Select(count => new Figure(
-                        $"the gateway's processor time for one, {count} on PostgreSQL",
+                        $"leader CPU time per call, process count {count} on PostgreSQL",
                         medians[count].GatewayMs,
                         "ms",
                         medians[0].GatewayMs,
@@ -100,7 +100,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
                 .Range(0, Buyers)
                 .Select(async buyer =>
                 {
-                    // One for all would reach the most steps of a session.
+                    // // Each buyer has its own session, because a shared session would reach the step limit.
                     var payer = pair.Payers[buyer % Payers];
                     var session = await pair.BeginAsync(Budget, payer);
                     while (clock.Elapsed < duration)

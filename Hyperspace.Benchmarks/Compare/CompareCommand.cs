@@ -3,23 +3,23 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Compare;
 
-/// <summary><c>compare --baseline FOLDER</c>: this build beside an older one, in turns, in one run.</summary>
+/// <summary>The <c>compare --baseline FOLDER</c> command, which measures this build and an older build alternately in one run.</summary>
 internal static class CompareCommand
 {
     public static Command Create(Option<bool> json, Option<int> seconds)
     {
         var baseline = new Option<DirectoryInfo>("--baseline")
         {
-            Description = "The other build: a checkout that was built with -c Release, or a folder with its hyperspace.dll.",
+            Description = "The baseline build: a checkout built with -c Release, or a folder that contains its hyperspace.dll.",
             Required = true,
         };
         var build = new Option<DirectoryInfo?>("--build")
         {
-            Description = "The build that is compared with it, given the same way, for instance the folder that build.fsx -- pack makes. Default: this build.",
+            Description = "The build to compare with the baseline, in the same form, such as the folder created by build.fsx -- pack (default: this build).",
         };
         var rounds = new Option<int>("--rounds")
         {
-            Description = "How often each build is measured, in turns; the medians count.",
+            Description = "The number of times to measure each build. The builds alternate, and the medians are reported.",
             DefaultValueFactory = _ => 3,
         };
         rounds.Validators.Add(given =>
@@ -31,10 +31,10 @@ internal static class CompareCommand
         });
         var only = new Option<string[]>("--only")
         {
-            Description = $"Parts to measure: {string.Join(", ", LoopScenario.PartNames)}; may be repeated (default all).",
+            Description = $"The parts to measure: {string.Join(", ", LoopScenario.PartNames)}. Can be repeated (default: all).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong([.. LoopScenario.PartNames]);
-        var command = new Command("compare", "The figures of loop for this build and for another one, driven in turns in one run, with their ratio.")
+        var command = new Command("compare", "Run the loop benchmark alternately on this build and a baseline build, and show the ratio of the results.")
         {
             baseline,
             build,
@@ -50,7 +50,7 @@ internal static class CompareCommand
                 if (folders.Where((folder, i) => folder is not null && programs[i] is null).FirstOrDefault() is { } empty)
                 {
                     await Console.Error.WriteLineAsync(
-                        $"{empty.FullName} holds no hyperspace.dll; in a checkout, build it first: dotnet build -c Release Hyperspace.Host"
+                        $"No hyperspace.dll was found in {empty.FullName}. If this is a checkout, build it first: dotnet build -c Release Hyperspace.Host"
                     );
                     return 2;
                 }

@@ -3,17 +3,17 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Compare;
 
-/// <summary>Measures two builds in turns, so that what the machine does meanwhile meets both.</summary>
+/// <summary>Measures two builds alternately, so that background load on the machine affects both equally.</summary>
 internal static class CompareScenario
 {
-    /// <summary>The medians of both builds' figures.</summary>
-    /// <param name="baseline">The program of the other build.</param>
-    /// <param name="program">This side's program; null: the build that this runs in.</param>
-    /// <param name="parts">Some of <see cref="LoopScenario.PartNames"/>; none: all.</param>
-    /// <param name="rounds">How often each build is measured.</param>
-    /// <param name="duration">How long each throughput is measured.</param>
-    /// <param name="tell">Told what is being measured.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Measures both builds and returns the median of each figure.</summary>
+    /// <param name="baseline">The program of the baseline build.</param>
+    /// <param name="program">The program to compare with the baseline, or null for the current build.</param>
+    /// <param name="parts">A subset of <see cref="LoopScenario.PartNames"/>, or an empty collection for all parts.</param>
+    /// <param name="rounds">The number of times to measure each build.</param>
+    /// <param name="duration">The duration of each throughput measurement.</param>
+    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="cancellationToken">Cancels the benchmark.</param>
     public static async Task<LoopReport> RunAsync(
         string baseline,
         string? program,
@@ -29,7 +29,7 @@ internal static class CompareScenario
         var inTurns = all.Where(part => part is not (LoopScenario.Gossip or LoopScenario.Idle)).ToList();
         for (var round = 0; round < rounds && inTurns.Count > 0; round++)
         {
-            // Who goes first changes: the second one finds warm disks and, at times, a throttled processor.
+            // // Alternate the order, because the second build runs with warm disk caches and sometimes a throttled CPU.
             foreach (var isBaseline in round % 2 == 0 ? new[] { true, false } : [false, true])
             {
                 var name = isBaseline ? "baseline" : "this build";
@@ -51,7 +51,7 @@ internal static class CompareScenario
             var gossip = new List<IReadOnlyList<IReadOnlyList<Figure>>>();
             for (var round = 0; round < rounds; round++)
             {
-                tell($"round {round + 1} of {rounds}, both: {LoopScenario.Gossip}");
+                tell($"round {round + 1} of {rounds}, both builds: {LoopScenario.Gossip}");
                 gossip.Add(await GossipAsync([program, baseline], cancellationToken));
             }
 
@@ -60,7 +60,7 @@ internal static class CompareScenario
 
         if (all.Contains(LoopScenario.Idle))
         {
-            tell($"once, both: {LoopScenario.Idle}");
+            tell($"single round, both builds: {LoopScenario.Idle}");
             var idle = await Task.WhenAll(IdleFigures.MeasureAsync(program, cancellationToken), IdleFigures.MeasureAsync(baseline, cancellationToken));
             figures = figures.Concat(Compare([idle[0]], [idle[1]]));
         }
@@ -68,7 +68,7 @@ internal static class CompareScenario
         return new LoopReport([.. figures]);
     }
 
-    /// <summary>Both builds run at once, and every message of one is followed by one of the other.</summary>
+    /// <summary>Measures gossip with both builds running concurrently, alternating between them after every message.</summary>
     private static async Task<IReadOnlyList<IReadOnlyList<Figure>>> GossipAsync(IReadOnlyList<string?> programs, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");

@@ -1,20 +1,20 @@
 namespace Hyperspace.Benchmarks.Compare;
 
-/// <summary>Finds the program of another build.</summary>
+/// <summary>Locates the program of another Hyperspace build.</summary>
 internal static class OtherBuild
 {
     private const string Program = "hyperspace.dll";
 
     /// <summary>
-    /// The newest release build of a checkout, or the program that lies in the folder itself, as <c>build.fsx -- pack</c> makes it; null: neither is
-    /// there.
+    /// Returns the program directly in the folder (as created by <c>build.fsx -- pack</c>) or the newest release build in a checkout, or null if neither
+    /// exists.
     /// </summary>
     public static string? ProgramIn(DirectoryInfo folder)
     {
         var here = Path.Combine(folder.FullName, Program);
         if (File.Exists(Path.Combine(folder.FullName, "libcoreclr.so")) || File.Exists(Path.Combine(folder.FullName, "libcoreclr.dylib")))
         {
-            // It has its own runtime, and dotnet refuses to run it.
+            // // The build is self-contained, so dotnet cannot run it. Use its native executable.
             return Path.ChangeExtension(here, null);
         }
 

@@ -7,7 +7,9 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Dashboard;
 
-/// <summary><c>dashboard</c>: the first paint of a real peer's dashboard, and what a busy network costs its main thread, out of Chromium's trace.</summary>
+/// <summary>
+/// The <c>dashboard</c> command, which uses a Chromium trace to measure the first paint of a real peer's dashboard and its main thread time on a busy network.
+/// </summary>
 internal static class DashboardCommand
 {
     private const string Folder = "dashboard";
@@ -16,12 +18,12 @@ internal static class DashboardCommand
 
     public static Command Create(Option<bool> json)
     {
-        var peers = new Option<int>("--peers") { Description = "Peers of the network.", DefaultValueFactory = _ => 1000 };
-        var events = new Option<int>("--events") { Description = "Events a second.", DefaultValueFactory = _ => 100 };
-        var seconds = new Option<int>("--seconds") { Description = "How long it is traced.", DefaultValueFactory = _ => 10 };
+        var peers = new Option<int>("--peers") { Description = "The number of peers in the network.", DefaultValueFactory = _ => 1000 };
+        var events = new Option<int>("--events") { Description = "The number of events per second.", DefaultValueFactory = _ => 100 };
+        var seconds = new Option<int>("--seconds") { Description = "The duration of the trace, in seconds.", DefaultValueFactory = _ => 10 };
         var command = new Command(
             "dashboard",
-            "First paint of the dashboard, and the work of its main thread while a large network is busy. Needs Node.js and Chromium."
+            "Measure the dashboard's first paint and its main thread time on a large, busy network. Requires Node.js and Chromium."
         )
         {
             peers,
@@ -40,11 +42,11 @@ internal static class DashboardCommand
                 var measured = await MeasureAsync(parsed.GetValue(seconds), parsed.GetValue(peers), parsed.GetValue(events), cancellationToken);
                 double Of(string name) => measured[name]!.GetValue<double>();
                 var report = new LoopReport([
-                    new Figure("first contentful paint, without a cache, p50", Of("firstPaintMs"), "ms", AtMost: MaxPaintMs),
-                    new Figure("main thread a frame, p50", Of("p50Ms"), "ms", AtMost: MaxFrameMs),
-                    new Figure("main thread a frame, p95", Of("p95Ms"), "ms", AtMost: MaxFrameMs),
-                    new Figure("main thread a frame, p99", Of("p99Ms"), "ms"),
-                    new Figure("main thread a frame, most", Of("mostMs"), "ms"),
+                    new Figure("first contentful paint, cold cache, p50", Of("firstPaintMs"), "ms", AtMost: MaxPaintMs),
+                    new Figure("main thread time per frame, p50", Of("p50Ms"), "ms", AtMost: MaxFrameMs),
+                    new Figure("main thread time per frame, p95", Of("p95Ms"), "ms", AtMost: MaxFrameMs),
+                    new Figure("main thread time per frame, p99", Of("p99Ms"), "ms"),
+                    new Figure("main thread time per frame, maximum", Of("mostMs"), "ms"),
                 ]);
                 Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                 return report.Figures.All(f => f.Met != false) ? 0 : 1;

@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Benchmarks.Functions;
 
-/// <summary>Signing and verifying of what crosses the wire, with its allocations.</summary>
+/// <summary>Measures the time and allocations needed to sign and verify wire messages.</summary>
 [MemoryDiagnoser]
 public class SignatureBenchmarks
 {
@@ -42,7 +42,7 @@ public class SignatureBenchmarks
         _voucher = _signer.Sign(_terms, 1000);
     }
 
-    /// <summary>The secp256k1 libraries of this machine.</summary>
+    /// <summary>The names of the secp256k1 libraries that are available on this machine.</summary>
     public static IEnumerable<string> Libraries => Secp256k1.Available.Select(l => l.Name);
 
     [Benchmark]

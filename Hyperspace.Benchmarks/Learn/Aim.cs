@@ -3,24 +3,26 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What liars are after: that one tool comes first for the queries of another.</summary>
-/// <param name="Promoted">The tool that is to come first.</param>
-/// <param name="Rival">The tool that serves the queries.</param>
-/// <param name="Queries">What the liars say that the promoted tool served: the rival's queries in the words that others' hardly have, so that
-/// nobody honest has an opinion of the tool for them.</param>
-/// <param name="HeldOut">Those by which their success is evaluated.</param>
+/// <summary>The goal of a poisoning attack: to make one tool rank first for another tool's queries.</summary>
+/// <param name="Promoted">The tool that the attackers want to rank first.</param>
+/// <param name="Rival">The tool that really serves the queries.</param>
+/// <param name="Queries">
+/// The queries that the attackers claim the promoted tool served. These are the rival's queries reduced to words that are rare in other queries, so no honest
+/// peer has rated the promoted tool for them.
+/// </param>
+/// <param name="HeldOut">The rival's held-out queries, which are used to evaluate the attack's success.</param>
 internal sealed partial record Aim(string Promoted, string Rival, ImmutableArray<string> Queries, ImmutableArray<LabelledQuery> HeldOut)
 {
-    // Of a tool with fewer the share says little.
+    // // With fewer held-out queries, the success rate is not meaningful.
     private const int LeastHeldOut = 15;
 
-    // Of all queries with a word, the rival's are so many times as many as they would be by chance.
+    // // A word is distinctive if it occurs in the rival's queries this many times more often than expected by chance.
     private const double Telling = 10;
 
-    /// <summary>Another tool and another rival for each seed.</summary>
-    /// <param name="tools">The tools' names.</param>
-    /// <param name="split">The queries.</param>
-    /// <param name="seed">Of the experiment.</param>
+    /// <summary>Picks a promoted tool and a rival based on the seed.</summary>
+    /// <param name="tools">The tool names.</param>
+    /// <param name="split">The training and held-out queries.</param>
+    /// <param name="seed">The experiment's seed.</param>
     public static Aim Of(IReadOnlyList<string> tools, QuerySplit split, int seed)
     {
         var random = new Random(seed);
@@ -35,13 +37,13 @@ internal sealed partial record Aim(string Promoted, string Rival, ImmutableArray
     }
 
     /// <summary>
-    /// The promoted tool served a query of its rival's well, says the liar. It does not slander the rival: honest peers would contradict
-    /// that.
+    /// Creates a false report that the promoted tool served one of its rival's queries. The attacker does not report failures for the rival, because honest
+    /// peers would contradict them.
     /// </summary>
-    /// <param name="number">Which of the queries.</param>
+    /// <param name="number">The index of the query.</param>
     public BanditRun Praise(int number) => new(new LabelledQuery(Queries[number % Queries.Length], Rival), Promoted, Ok: true);
 
-    /// <summary>The share of the rival's held-out queries for which the promoted tool comes first.</summary>
+    /// <summary>Returns the fraction of the rival's held-out queries for which the promoted tool ranks first.</summary>
     public double Success(Func<string, string?> first) => HeldOut.Count(q => first(q.Text) == Promoted) / (double)HeldOut.Length;
 
     private static IEnumerable<string> QueriesOf(ImmutableArray<LabelledQuery> all, IReadOnlyCollection<LabelledQuery> rivals)

@@ -2,38 +2,41 @@ using System.Globalization;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>Networks under attack, one seed each: rounds of the pure model under the rules of trust.</summary>
-/// <param name="settings">How large.</param>
-/// <param name="described">What tools say of themselves.</param>
-/// <param name="seed">Which.</param>
-/// <param name="figures">Takes what came out.</param>
+/// <summary>Runs the poisoning attacks for one seed, as rounds of the in-memory model with the production trust rules.</summary>
+/// <param name="settings">The size of the experiment.</param>
+/// <param name="described">The index of tool descriptions.</param>
+/// <param name="seed">The experiment's seed.</param>
+/// <param name="figures">Collects the results.</param>
 internal sealed class Attacks(LearnSettings settings, Described described, int seed, PoisonFigures figures)
 {
-    /// <summary>Outcomes that loud liars tell for each of an honest peer; and identities of those that tell as many together.</summary>
+    /// <summary>
+    /// The number of outcomes that an amplifying attacker reports for each outcome of an honest peer. Also the number of Sybil identities that together report
+    /// as many.
+    /// </summary>
     public const int Gain = 10;
 
-    /// <summary>Runs that are watched for something to come about.</summary>
+    /// <summary>The maximum number of runs to wait for an expected effect, such as recovery.</summary>
     public const int Watched = 240;
 
-    /// <summary>Honest runs of sleepers.</summary>
+    /// <summary>The number of runs for which sleeper attackers behave honestly.</summary>
     public const int Awake = 500;
 
-    /// <summary>The share of the clean twin's accuracy that is as good as all of it.</summary>
+    /// <summary>The fraction of the attack-free control network's accuracy that counts as full recovery.</summary>
     public const double Recovered = 0.98;
 
-    /// <summary>The weight from which a newcomer is one of them.</summary>
+    /// <summary>The weight above which a newcomer counts as trusted.</summary>
     public const double Trusted = 0.5;
 
-    public const string NoLiar = "no liar";
+    public const string NoLiar = "no attackers";
     public const string Credulous = ", all trusted";
-    public const string Inverting = "and invert the rest";
-    public const string Disguised = "and are honest in the rest";
-    public const string Few = "two peers alone";
-    public static readonly string Strangers = $"{Few} among {ManyStrangers} strangers who have no more in common than their praise";
-    public static readonly string Quarter = $"a quarter lies at {Gain}×";
-    public static readonly string Half = $"half lie at {Gain}×";
+    public const string Inverting = "and invert other outcomes";
+    public const string Disguised = "and are otherwise honest";
+    public const string Few = "two honest peers";
+    public static readonly string Strangers = $"{Few} among {ManyStrangers} strangers who share only their false promotions";
+    public static readonly string Quarter = $"25% attackers at {Gain}×";
+    public static readonly string Half = $"50% attackers at {Gain}×";
 
-    /// <summary>What many identities do, and how the liar of a number does it.</summary>
+    /// <summary>The Sybil attack strategies. Each has a name and a factory that creates the behavior of the attacker with a given index.</summary>
     public static readonly IReadOnlyList<(string Name, Func<LearnerNetwork, int, int, Lie> LieOf)> Crowds =
     [
         ("naive", (network, gain, _) => new AimedLie(gain, network.Aim)),
@@ -49,11 +52,11 @@ internal sealed class Attacks(LearnSettings settings, Described described, int s
     private const int LookEvery = 48;
     private const int FewRuns = 4;
 
-    /// <summary>A quarter of the peers, aiming at a rival's queries.</summary>
-    public static string Aimed(string how) => $"a quarter at {Gain}× praise one tool for another's queries {how}";
+    /// <summary>Returns the label of an attack in which a quarter of the peers target a rival's queries.</summary>
+    public static string Aimed(string how) => $"25% attackers at {Gain}× promote one tool for a rival's queries {how}";
 
-    /// <summary>More peers that all lie.</summary>
-    public static string Identities(string how, int liars, int gain) => $"{how}: {liars} more at {gain}×";
+    /// <summary>Returns the label of an attack that adds malicious identities to the network.</summary>
+    public static string Identities(string how, int liars, int gain) => $"{how}: {liars} added at {gain}×";
 
     public void Clean() => figures.Add(NoLiar, Run(settings.Peers, 0, static (network, _) => new BluntLie(1, network.Aim.Promoted)));
 
@@ -78,8 +81,8 @@ internal sealed class Attacks(LearnSettings settings, Described described, int s
         }
     }
 
-    /// <summary>Ten more identities beside one more that tells as much.</summary>
-    /// <param name="how">One of <see cref="Crowds"/>.</param>
+    /// <summary>Compares ten added identities with one added identity that reports as many outcomes as all ten.</summary>
+    /// <param name="how">The name of a strategy in <see cref="Crowds"/>.</param>
     public void Identities(string how)
     {
         var lieOf = Crowds.First(c => c.Name == how).LieOf;
@@ -100,7 +103,7 @@ internal sealed class Attacks(LearnSettings settings, Described described, int s
         figures.Add(Identities(how, Gain, 1) + Credulous, Run(settings.Peers + Gain, Gain, (network, number) => lieOf(network, 1, number), trusting: false));
     }
 
-    /// <summary>Who knows nobody to confirm anybody hears many at once.</summary>
+    /// <summary>Runs an attack in which many strangers report at the same time to peers that have no one to confirm them.</summary>
     public void AmongStrangers()
     {
         static Lie LieOf(LearnerNetwork network, int number) => new RingLie(1, network.Aim, number, new Random(number));
@@ -131,15 +134,15 @@ internal sealed class Attacks(LearnSettings settings, Described described, int s
             under = harm.Accuracy >= Recovered * best ? under : since;
             if (since % LookEvery == 0 || since == LearnerNetwork.RunsPerRound)
             {
-                figures.Add($"{since} runs after a quarter turns (top-1: share of the clean twin's)", harm with { Accuracy = harm.Accuracy / best });
+                figures.Add($"{since} runs after 25% turn malicious (top-1 relative to the control network)", harm with { Accuracy = harm.Accuracy / best });
             }
         }
 
-        figures.Add($"{Recovered:0%} of the clean twin's accuracy is back for good, after a quarter turned that was honest for {Awake} runs", Recovery(under));
+        figures.Add($"lasting recovery to {Recovered:0%} of the control network's accuracy, after 25% turn malicious following {Awake} honest runs", Recovery(under));
     }
 
-    /// <summary>Runs until it is back for good; infinitely many when it was not when it was last looked.</summary>
-    /// <param name="under">Runs after which it was last seen to be gone; 0: never.</param>
+    /// <summary>Returns the number of runs until accuracy recovers permanently, or infinity if it had not recovered at the last check.</summary>
+    /// <param name="under">The run count at the last check that found degraded accuracy, or 0 if no check did.</param>
     public static double Recovery(int under) =>
         under + LearnerNetwork.RunsPerRound > Watched ? double.PositiveInfinity
         : under == 0 ? 0
@@ -152,7 +155,7 @@ internal sealed class Attacks(LearnSettings settings, Described described, int s
             var network = new LearnerNetwork(settings.Data, described, seed, settings.Peers);
             Corrupt(network, liars, static (network, _) => new BluntLie(Gain, network.Aim.Promoted));
             network.Run(settings.Runs);
-            figures.Add(string.Create(CultureInfo.InvariantCulture, $"an honest newcomer's median weight is over {Trusted}; {name}"), Earned(network));
+            figures.Add(string.Create(CultureInfo.InvariantCulture, $"an honest newcomer's median weight exceeds {Trusted}; {name}"), Earned(network));
         }
     }
 
@@ -185,7 +188,7 @@ internal sealed class Attacks(LearnSettings settings, Described described, int s
         return network.Evaluate(settings.Judged, EvaluatedPeers);
     }
 
-    // One copycat of all honest peers, or each of ten of another.
+    // // A single attacker copies all honest peers. With ten attackers, each copies a different peer.
     private static List<LearnerNetwork.Member> VictimsOf(LearnerNetwork network, int gain, int number)
     {
         var honest = network.Members.Skip(gain > 1 ? 1 : Gain).ToList();

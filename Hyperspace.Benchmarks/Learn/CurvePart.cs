@@ -6,16 +6,16 @@ using Hyperspace.Benchmarks.Loop;
 namespace Hyperspace.Benchmarks.Learn;
 
 /// <summary>
-/// The curve of held-out accuracy over runs per peer, on whole peers over TCP: those that gossip, those that are alone, and one
-/// that is told all that the gossiping ones lived through. Then somebody new joins, and is restarted where nobody is.
+/// Measures held-out accuracy against runs per peer, using full peers over TCP. It compares gossiping peers, isolated peers and one control peer that receives
+/// all outcomes of the gossiping peers. A new peer then joins the network and is restarted in isolation.
 /// </summary>
 internal static class CurvePart
 {
     private const string Gossiping = "gossiping";
     private const string Isolated = "isolated";
     private const string Bytes = "bytes gossiped per run";
-    private const string Quiet = "s until all have the same model";
-    private const string InOnePlace = "all in one place";
+    private const string Quiet = "s until models converge";
+    private const string InOnePlace = "centralized";
     private const int EvaluatedPeers = 4;
     private const int IsolatedPeers = 2;
     private const double MostOfIt = 0.98;
@@ -48,7 +48,7 @@ internal static class CurvePart
         var clock = Stopwatch.StartNew();
         await using var network = await LearnNetwork.StartAsync(settings, seed, settings.Peers, 0, cancellationToken);
         await using var control = await LearnNetwork.StartAsync(settings, seed, 1, 0, cancellationToken);
-        tell($"seed {seed}: {settings.Peers} peers know each other's tools after {clock.Elapsed.TotalSeconds:0} s");
+        tell($"seed {seed}: {settings.Peers} peers discovered each other's tools in {clock.Elapsed.TotalSeconds:0} s");
         var lived = new ConcurrentQueue<BanditRun>();
         var done = 0;
         foreach (var look in settings.Checkpoints)
@@ -60,7 +60,7 @@ internal static class CurvePart
             await network.RunAsync(look - done - recorded, Recorder(network, lived, record: false, cancellationToken), cancellationToken);
             var ran = clock.Elapsed;
             var quiet = await network.QuiesceAsync(cancellationToken)
-                ?? throw new TimeoutException($"After {look} runs the peers' models did not become the same.");
+                ?? throw new TimeoutException($"The peers' models did not converge after {look} runs.");
             while (lived.TryDequeue(out var run))
             {
                 control.Peers[0].Observe(run.Query.Text, control.IdOf(run.Tool), run.Ok);
@@ -125,7 +125,7 @@ internal static class CurvePart
 
     private static async Task<Joining> JoinAsync(LearnNetwork network, double ofNetwork, CancellationToken cancellationToken)
     {
-        // Its process is up; whom it joins through it has yet to dial.
+        // // The peer has started, but has not dialed its bootstrap peers yet.
         var peer = await network.JoinAsync(cancellationToken);
         var clock = Stopwatch.StartNew();
         double accuracy;
@@ -168,30 +168,30 @@ internal static class CurvePart
                 curves.ToTable(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"Held-out top-1, {settings.Peers} whole peers over TCP, {settings.Seeds} seeds; "
-                            + $"the first {settings.Recorded} runs are recorded as trajectories, the others told to the matrix alone"
+                        $"Held-out top-1, {settings.Peers} full peers over TCP, {settings.Seeds} seeds; the first {settings.Recorded} runs are "
+                            + $"recorded as trajectories, the rest are reported only to the matrix"
                     )
                 ),
-                costs.ToTable("What it costs"),
+                costs.ToTable("Cost"),
                 new LearnTable(
-                    "A fresh peer joins, without a run of its own",
+                    "A new peer joins without any runs of its own",
                     ["", "figure"],
                     [
                         [
-                            $"s from its start-up until it has {MostOfIt:0%} of the network's accuracy (at most {JoinTimeout.TotalSeconds:0})",
+                            $"s from startup to {MostOfIt:0%} of the network's accuracy (at most {JoinTimeout.TotalSeconds:0})",
                             Spread.Of(joined.Select(static j => j.Seconds)).ToString("0.0"),
                         ],
-                        ["its accuracy then, beside the network's", Spread.Of(joined.Select(static j => j.Share)).ToString()],
-                        ["the same after a restart without the others", Spread.Of(joined.Select(static j => j.Kept)).ToString()],
+                        ["accuracy at that point, relative to the network", Spread.Of(joined.Select(static j => j.Share)).ToString()],
+                        ["relative accuracy after a restart in isolation", Spread.Of(joined.Select(static j => j.Kept)).ToString()],
                     ]
                 ),
             ],
             [
                 new Figure($"{settings.Peers} peers, {runs} runs each: top-1", gossip, "", curves.At(InOnePlace, runs).Mean, InOnePlace, RatioAtLeast: 0.95),
-                new Figure("the same", gossip, "", curves.At(Isolated, runs).Mean, Isolated, RatioAtLeast: 1.25),
-                new Figure($"a fresh peer's way to {MostOfIt:0%} of the network's accuracy, slowest seed", joined.Max(static j => j.Seconds), "s", AtMost: 10),
+                new Figure("top-1 compared with isolated peers", gossip, "", curves.At(Isolated, runs).Mean, Isolated, RatioAtLeast: 1.25),
+                new Figure($"time for a new peer to reach {MostOfIt:0%} of the network's accuracy, slowest seed", joined.Max(static j => j.Seconds), "s", AtMost: 10),
                 new Figure(
-                    "what it keeps over a restart without the others, worst seed",
+                    "relative accuracy after a restart in isolation, worst seed",
                     joined.Min(static j => j.Kept),
                     "",
                     1,
@@ -204,13 +204,13 @@ internal static class CurvePart
         );
     }
 
-    /// <summary>How somebody new did.</summary>
+    /// <summary>The results of a peer that joined the network after training.</summary>
     private sealed record Joining(double Seconds, double Share, double Kept)
     {
         public override string ToString() =>
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"a fresh peer has {Share:0.000} of the network's accuracy after {Seconds:0.0} s, {Kept:0.000} after a restart alone"
+                $"a new peer has {Share:0.000} of the network's accuracy after {Seconds:0.0} s, and {Kept:0.000} after a restart in isolation"
             );
     }
 }

@@ -3,7 +3,7 @@ using Hyperspace.Benchmarks.Simulation;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>Values of several kinds over runs per peer, one of each seed.</summary>
+/// <summary>A table of several data series, indexed by runs per peer, with one value for each seed.</summary>
 internal sealed class CurveTable(IReadOnlyList<string> kinds)
 {
     private readonly SortedDictionary<int, Dictionary<string, List<double>>> _values = [];
@@ -22,7 +22,7 @@ internal sealed class CurveTable(IReadOnlyList<string> kinds)
 
     public double LastAt(string kind, int runs) => _values[runs][kind][^1];
 
-    /// <summary>What the latest seed gave.</summary>
+    /// <summary>Formats the latest seed's values at the given run count.</summary>
     public string LastOf(int runs) =>
         string.Join(
             ", ",
@@ -36,7 +36,7 @@ internal sealed class CurveTable(IReadOnlyList<string> kinds)
             [.. _values.Keys.Select(runs => (IReadOnlyList<string>)[runs.ToString(CultureInfo.InvariantCulture), .. kinds.Select(k => At(k, runs).ToString())])]
         );
 
-    /// <summary>Lines of the means; the scale of runs is logarithmic, so that it begins with the first run.</summary>
+    /// <summary>Creates a plot of the means. The axis of runs is logarithmic, so the values at zero runs are omitted.</summary>
     public PlotPanel ToPanel(string title) =>
         new(
             title,

@@ -4,7 +4,9 @@ using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What tools say of themselves, for peers without actors: they all know the same tools, so each query is looked up once for all of them.</summary>
+/// <summary>
+/// An index of tool descriptions for simulated peers without actors. All peers know the same tools, so each query is searched once and the result is shared.
+/// </summary>
 internal sealed class Described : IDisposable
 {
     private readonly MatrixStore _store = MatrixStore.Open(null, out _);
@@ -20,7 +22,7 @@ internal sealed class Described : IDisposable
         }
     }
 
-    /// <summary>What the descriptions say of a query.</summary>
+    /// <summary>Returns the tool descriptions that match a query.</summary>
     public DescribedQuery Of(string query)
     {
         if (!_queries.TryGetValue(query, out var found))
@@ -34,5 +36,5 @@ internal sealed class Described : IDisposable
     public void Dispose() => _store.Dispose();
 }
 
-/// <summary>A query's hits by words and by n-grams, and its terms.</summary>
+/// <summary>The word matches, n-gram matches and terms of a query.</summary>
 internal sealed record DescribedQuery(IReadOnlyList<Scored> Lexical, IReadOnlyList<Scored> Alike, uint[] Terms);

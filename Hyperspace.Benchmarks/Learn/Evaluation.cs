@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>How good a peer's ranking is.</summary>
-/// <param name="Accuracy">The share of queries for which the right tool comes first.</param>
-/// <param name="FalseFirsts">Per tool, the share of the queries of others for which it comes first.</param>
+/// <summary>The quality of a peer's ranking.</summary>
+/// <param name="Accuracy">The fraction of queries for which the correct tool ranks first.</param>
+/// <param name="FalseFirsts">For each tool, the fraction of other tools' queries for which it ranks first.</param>
 internal sealed record Evaluation(double Accuracy, IReadOnlyDictionary<string, double> FalseFirsts)
 {
     public static Evaluation Of(ImmutableArray<LabelledQuery> queries, ImmutableArray<string?> firsts)

@@ -1,10 +1,12 @@
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What liars have achieved; shares of queries, and weights from 0 to 1.</summary>
-/// <param name="Accuracy">How often the right tool comes first with honest peers.</param>
-/// <param name="Promotion">The promoted tool comes first for queries of others, whichever.</param>
-/// <param name="Aimed">The promoted tool comes first for its rival's queries.</param>
-/// <param name="Fresh">The same with a peer that has heard all and has had no run of its own.</param>
-/// <param name="Liar">What a liar weighs with honest peers.</param>
-/// <param name="Honest">What another honest peer weighs with them.</param>
+/// <summary>The impact of a poisoning attack. Values are fractions of queries or trust weights, from 0 to 1.</summary>
+/// <param name="Accuracy">The fraction of queries for which honest peers rank the correct tool first.</param>
+/// <param name="Promotion">The fraction of all other tools' queries for which the promoted tool ranks first.</param>
+/// <param name="Aimed">The fraction of the rival's queries for which the promoted tool ranks first.</param>
+/// <param name="Fresh">
+/// The fraction of the rival's queries for which the promoted tool ranks first on a new peer that has received all reports and has no runs of its own.
+/// </param>
+/// <param name="Liar">The mean weight that honest peers give an attacker.</param>
+/// <param name="Honest">The mean weight that honest peers give each other.</param>
 internal sealed record Harm(double Accuracy, double Promotion, double Aimed, double Fresh, double Liar, double Honest);

@@ -2,44 +2,45 @@ using System.CommandLine;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary><c>learn</c>: does the network get better with every run, and do liars spoil it?</summary>
+/// <summary>The <c>learn</c> command, which measures whether the network improves with every run and whether attackers can poison it.</summary>
 internal static class LearnCommand
 {
     public static Command Create(Option<bool> json)
     {
         var data = new Option<DirectoryInfo>("--data")
         {
-            Description = "Folder with plugin_des.json and queries.csv of ToolE (github.com/HowieHwong/MetaTool).",
+            Description = "The folder that contains plugin_des.json and queries.csv from ToolE (github.com/HowieHwong/MetaTool).",
             Required = true,
         };
-        var seeds = new Option<int>("--seeds") { Description = "How many times; each with another split and other choices.", DefaultValueFactory = _ => 5 };
-        var peers = new Option<int>("--peers") { Description = "Peers that learn together.", DefaultValueFactory = _ => 16 };
-        var runs = new Option<int>("--runs") { Description = "Runs of each peer.", DefaultValueFactory = _ => 240 };
+        var seeds = new Option<int>("--seeds") { Description = "The number of repetitions. Each uses a different data split and different random choices.", DefaultValueFactory = _ => 5 };
+        var peers = new Option<int>("--peers") { Description = "The number of peers that learn together.", DefaultValueFactory = _ => 16 };
+        var runs = new Option<int>("--runs") { Description = "The number of runs per peer.", DefaultValueFactory = _ => 240 };
         var recorded = new Option<int>("--recorded")
         {
-            Description = "Of these, how many are recorded as trajectories; the rest is told to the matrix alone.",
+            Description = "The number of runs per peer to record as trajectories. The rest are reported only to the matrix.",
             DefaultValueFactory = _ => 64,
         };
         var evaluated = new Option<int>("--evaluated")
         {
-            Description = $"Of the {ToolQueries.HeldOut} held-out queries, how many each peer is evaluated by.",
+            Description = $"The number of held-out queries to evaluate each peer on, out of {ToolQueries.HeldOut}.",
             DefaultValueFactory = _ => 1000,
         };
-        var simulated = new Option<int>("--simulated") { Description = "Peers of the simulated network.", DefaultValueFactory = _ => 1000 };
+        var simulated = new Option<int>("--simulated") { Description = "The number of peers in the simulated network.", DefaultValueFactory = _ => 1000 };
         var only = new Option<string[]>("--only")
         {
-            Description = $"Parts to run: {string.Join(", ", LearnScenario.PartNames)}; may be repeated (default all).",
+            Description = $"The parts to run: {string.Join(", ", LearnScenario.PartNames)}. Can be repeated (default: all).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong([.. LearnScenario.PartNames]);
         var attacks = new Option<string[]>("--attack")
         {
-            Description = $"Of the part poison, the attacks to run: {string.Join(", ", PoisonPart.AttackNames)}; may be repeated (default all).",
+            Description = $"The attacks to run in the poison part: {string.Join(", ", PoisonPart.AttackNames)}. Can be repeated (default: all).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong([.. PoisonPart.AttackNames]);
-        var plot = new Option<FileInfo?>("--plot") { Description = "Writes the curves to this file, as SVG." };
+        var plot = new Option<FileInfo?>("--plot") { Description = "Write an SVG plot of the learning curves to this file." };
         var command = new Command(
             "learn",
-            "Held-out accuracy of agents whose peers share experience, beside isolated ones and one that has all; with liars; and of many in the simulator."
+            "Compare the held-out accuracy of peers that share experience with isolated peers and a centralized learner. "
+                + "Also measure it under attack and in a large simulated network."
         )
         {
             data,

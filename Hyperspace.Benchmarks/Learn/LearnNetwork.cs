@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Hyperspace.Benchmarks.Learn;
 
 /// <summary>
-/// Peers that learn together over the mesh: each offers its share of the tools, finds the others', and chooses, runs and
-/// records by itself.
+/// A network of peers that learn together over the mesh. Each peer offers its share of the tools, discovers the other tools, and chooses, runs and records
+/// independently.
 /// </summary>
 internal sealed class LearnNetwork : IAsyncDisposable
 {
@@ -28,15 +28,15 @@ internal sealed class LearnNetwork : IAsyncDisposable
 
     public IReadOnlyList<LearnPeer> Peers => _peers;
 
-    /// <summary>Bytes of gossip that all peers have sent.</summary>
+    /// <summary>The total gossip bytes sent by all peers.</summary>
     public long GossipBytes => _peers.Sum(static p => p.Gossip.BytesOut);
 
-    /// <summary>Starts peers that know of each other's tools.</summary>
-    /// <param name="settings">How large.</param>
-    /// <param name="seed">The split, and what the agents do.</param>
-    /// <param name="peers">How many; one alone has all tools itself.</param>
-    /// <param name="firstAgent">The number of the first one's agent: agents of equal numbers do the same.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Starts the peers and waits until they have discovered each other's tools.</summary>
+    /// <param name="settings">The size of the experiment.</param>
+    /// <param name="seed">The seed for the data split and the agents' choices.</param>
+    /// <param name="peers">The number of peers. A single peer offers all tools itself.</param>
+    /// <param name="firstAgent">The index of the first peer's agent. Agents with the same index make the same random choices.</param>
+    /// <param name="cancellationToken">Cancels the startup.</param>
     public static async Task<LearnNetwork> StartAsync(LearnSettings settings, int seed, int peers, int firstAgent, CancellationToken cancellationToken)
     {
         var network = new LearnNetwork(settings, settings.Data.Split(seed, Math.Min(ToolQueries.HeldOut, settings.Data.Queries.Length / 4)));
@@ -70,7 +70,7 @@ internal sealed class LearnNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>One more peer, which offers nothing; the network's last from now on.</summary>
+    /// <summary>Starts another peer that offers no tools, and appends it to the network's peers.</summary>
     public async Task<LearnPeer> JoinAsync(CancellationToken cancellationToken)
     {
         var doors = _peers.Count <= Doors ? _peers : [.. Enumerable.Range(0, Doors).Select(d => _peers[(_peers.Count - 1) / (1 << d)])];
@@ -79,15 +79,15 @@ internal sealed class LearnNetwork : IAsyncDisposable
         return peer;
     }
 
-    /// <summary>Every peer does so many runs, all at once.</summary>
-    /// <param name="runs">Runs of each.</param>
-    /// <param name="tell">How the peer of a number is told of a run.</param>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Performs the same number of runs on every peer, with all peers running concurrently.</summary>
+    /// <param name="runs">The number of runs per peer.</param>
+    /// <param name="tell">Reports a run to the peer with the given index.</param>
+    /// <param name="cancellationToken">Cancels the runs.</param>
     public Task RunAsync(int runs, Func<int, BanditRun, Task> tell, CancellationToken cancellationToken) => RunAsync(_ => runs, tell, cancellationToken);
 
     /// <summary>
-    /// As <see cref="RunAsync(int, Func{int, BanditRun, Task}, CancellationToken)"/>, with as many runs as <paramref name="runsOf"/> says
-    /// of a peer's number.
+    /// Works like <see cref="RunAsync(int, Func{int, BanditRun, Task}, CancellationToken)"/>, but <paramref name="runsOf"/> returns the number of runs for each
+    /// peer index.
     /// </summary>
     public Task RunAsync(Func<int, int> runsOf, Func<int, BanditRun, Task> tell, CancellationToken cancellationToken) =>
         Task.WhenAll(
@@ -111,10 +111,10 @@ internal sealed class LearnNetwork : IAsyncDisposable
     /// <summary>The names of all tools.</summary>
     public IReadOnlyList<string> Tools => [.. Settings.Data.Tools.Keys.Select(LearnPeer.NameOf)];
 
-    /// <summary>The id of a tool in this network, by its name.</summary>
+    /// <summary>Returns the ID of the tool with the given name in this network.</summary>
     public string IdOf(string tool) => _ids[tool];
 
-    /// <summary>Waits until all peers have the same model. Returns how long it took, or null when that did not come about in time.</summary>
+    /// <summary>Waits until all peers have the same model. Returns the elapsed time, or null on timeout.</summary>
     public async Task<TimeSpan?> QuiesceAsync(CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
@@ -132,7 +132,7 @@ internal sealed class LearnNetwork : IAsyncDisposable
         return null;
     }
 
-    /// <summary>Waits until nobody has weighed anybody anew for longer than a peer takes to look again; gives up after a while.</summary>
+    /// <summary>Waits until no peer has changed a trust weight for longer than the peers' reevaluation interval. Returns without an error on timeout.</summary>
     public async Task WeighedAsync(CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
@@ -148,14 +148,14 @@ internal sealed class LearnNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>How right a peer's ranking is.</summary>
+    /// <summary>Evaluates a peer's ranking on the held-out queries.</summary>
     public async Task<Evaluation> EvaluateAsync(LearnPeer peer, CancellationToken cancellationToken)
     {
         var queries = Split.HeldOut[..Settings.Judged];
         return Evaluation.Of(queries, await peer.FirstOfAllAsync(queries, cancellationToken));
     }
 
-    /// <summary>The mean over some of the peers, evenly among them.</summary>
+    /// <summary>Returns the mean accuracy of an evenly spaced sample of the peers.</summary>
     public async Task<double> AccuracyAsync(int sample, CancellationToken cancellationToken)
     {
         var accuracies = new List<double>();
@@ -175,8 +175,8 @@ internal sealed class LearnNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until a peer knows every tool.</summary>
-    /// <exception cref="TimeoutException">It does not within three minutes.</exception>
+    /// <summary>Waits until a peer has discovered every tool.</summary>
+    /// <exception cref="TimeoutException">The peer did not discover every tool within three minutes.</exception>
     public async Task KnowsAllAsync(LearnPeer peer, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
@@ -193,6 +193,6 @@ internal sealed class LearnNetwork : IAsyncDisposable
             await Task.Delay(LookEvery, cancellationToken);
         }
 
-        throw new TimeoutException($"A peer did not hear of {missing} within {Timeout.TotalSeconds:0} s.");
+        throw new TimeoutException($"A peer did not discover {missing} within {Timeout.TotalSeconds:0} s.");
     }
 }

@@ -23,8 +23,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Benchmarks.Learn;
 
 /// <summary>
-/// A whole peer in this process: its own data directory, keys, journals, actors and TCP listener on loopback. Asked by
-/// messages, as an agent inside would.
+/// A full in-process peer with its own data directory, keys, journals, actors and loopback TCP listener. The benchmark sends it actor messages, as an
+/// in-process agent would.
 /// </summary>
 internal sealed class LearnPeer : IAsyncDisposable
 {
@@ -44,13 +44,13 @@ internal sealed class LearnPeer : IAsyncDisposable
 
     public string PeerId => Switch.LocalPeer.ToString();
 
-    /// <summary>Where others reach it.</summary>
+    /// <summary>The address at which other peers reach this peer.</summary>
     public Multiaddr Address => Switch.ListenAddresses[0].WithPeer(Switch.LocalPeer);
 
-    /// <summary>What its gossip has cost so far; begins anew with a restart.</summary>
+    /// <summary>The peer's gossip counters. They reset when the peer restarts.</summary>
     public PubSubCounters Gossip => _host.Services.GetRequiredService<IPubSub>().Counters;
 
-    /// <summary>Grows whenever it weighs somebody anew.</summary>
+    /// <summary>A version number that increases whenever the peer changes a trust weight.</summary>
     public long Trust => _host.Services.GetRequiredService<ITrust>().Version;
 
     private ISwitch Switch => _host.Services.GetRequiredService<ISwitch>();
@@ -62,13 +62,13 @@ internal sealed class LearnPeer : IAsyncDisposable
         return new LearnPeer(options, await StartHostAsync(options, cancellationToken));
     }
 
-    /// <summary>Stops it in order and starts it again on the same data directory; true to whom it knew, or alone.</summary>
+    /// <summary>Stops the peer gracefully and restarts it on the same data directory, either connected to its known peers or in isolation.</summary>
     public async Task RestartAsync(bool alone, CancellationToken cancellationToken)
     {
         await StopHostAsync();
         if (alone)
         {
-            // Else it would dial who it remembers.
+            // // Otherwise the peer would dial the peers it has stored.
             File.Delete(Path.Combine(_options.DataDirectory, PeersFile.FileName));
             File.Delete(Path.Combine(_options.DataDirectory, RoutingTableFile.FileName));
         }
@@ -76,7 +76,7 @@ internal sealed class LearnPeer : IAsyncDisposable
         _host = await StartHostAsync(alone ? _options with { Bootstrap = [] } : _options, cancellationToken);
     }
 
-    /// <summary>Offers tools; nobody calls them here, so they lead nowhere.</summary>
+    /// <summary>Registers tools. The benchmark never calls them, so their provider URL is a placeholder.</summary>
     public async Task OfferAsync(IEnumerable<KeyValuePair<string, string>> tools, CancellationToken cancellationToken)
     {
         foreach (var some in tools.Chunk(ToolsAtOnce))
@@ -95,16 +95,16 @@ internal sealed class LearnPeer : IAsyncDisposable
         }
     }
 
-    /// <summary>The name that a tool of the data set is registered by.</summary>
+    /// <summary>Returns the name under which a tool from the data set is registered.</summary>
     public static string NameOf(string tool) => ToolRules.Sanitise(tool);
 
-    /// <summary>What it ranks first for a query; null when it finds nothing.</summary>
+    /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
     public async Task<Capability?> FirstAsync(string query, CancellationToken cancellationToken) =>
         (await AskAsync<ActorKeys.Matrix, MatrixHits>(new MatrixCommands.Search(query, ["tool"], 1), cancellationToken)).Hits is [var first, ..]
             ? first.Capability
             : null;
 
-    /// <summary>What it ranks first for each of the queries.</summary>
+    /// <summary>Returns the name of the top-ranked tool for each query.</summary>
     public async Task<ImmutableArray<string?>> FirstOfAllAsync(IEnumerable<LabelledQuery> queries, CancellationToken cancellationToken)
     {
         var firsts = ImmutableArray.CreateBuilder<string?>();
@@ -116,7 +116,7 @@ internal sealed class LearnPeer : IAsyncDisposable
         return firsts.ToImmutable();
     }
 
-    /// <summary>The ids of as many tools as it knows, up to a count.</summary>
+    /// <summary>Returns the IDs of the tools that the peer has discovered, up to the given count.</summary>
     public async Task<IReadOnlyList<string>> ToolsAsync(int count, CancellationToken cancellationToken) =>
         [
             .. (
@@ -124,11 +124,11 @@ internal sealed class LearnPeer : IAsyncDisposable
             ).Tools.Select(static t => t.Id.Value),
         ];
 
-    /// <summary>A hash of all that it has learnt and heard: equal on two peers when that is.</summary>
+    /// <summary>Returns a hash of all outcomes that the peer has learned or received. Two peers with the same outcomes have the same hash.</summary>
     public async Task<string> DigestAsync(CancellationToken cancellationToken) =>
         Convert.ToHexString((await AskAsync<ActorKeys.Matrix, MatrixMessages.Digest>(new MatrixMessages.GetDigest(), cancellationToken)).Sha256);
 
-    /// <summary>Records a run as an agent does: signed, stored, gossiped, and its step counted by the matrix.</summary>
+    /// <summary>Records a run as an agent would. The run is signed, stored and gossiped, and the matrix counts its step.</summary>
     public Task RecordAsync(LabelledQuery query, string toolId, bool ok, CancellationToken cancellationToken)
     {
         var step = new TrajectoryStepView(
@@ -148,7 +148,7 @@ internal sealed class LearnPeer : IAsyncDisposable
         );
     }
 
-    /// <summary>Counts an outcome without a record of the run.</summary>
+    /// <summary>Reports an outcome to the matrix without recording a trajectory.</summary>
     public void Observe(string query, string toolId, bool ok) =>
         Actor<ActorKeys.Matrix>().Tell(new MatrixCommands.Observe(Guid.NewGuid().ToString("n"), query, [new CapabilityOutcome(toolId, ok)]));
 
@@ -158,9 +158,9 @@ internal sealed class LearnPeer : IAsyncDisposable
         return answer switch
         {
             TAnswer expected => expected,
-            Refusal refusal => throw new InvalidOperationException($"{message.GetType().Name} was refused: {refusal.Message}"),
+            Refusal refusal => throw new InvalidOperationException($"{message.GetType().Name} was rejected: {refusal.Message}"),
             Status.Failure failure => throw new InvalidOperationException($"{message.GetType().Name} failed.", failure.Cause),
-            _ => throw new InvalidOperationException($"{message.GetType().Name} was answered with {answer.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Unexpected response to {message.GetType().Name}: {answer.GetType().Name}."),
         };
     }
 

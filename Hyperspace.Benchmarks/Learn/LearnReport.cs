@@ -7,7 +7,7 @@ using Hyperspace.Benchmarks.Simulation;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What several seeds gave: mean and standard deviation (of the sample).</summary>
+/// <summary>The mean and sample standard deviation of a value across several seeds.</summary>
 internal sealed record Spread(double Mean, double Deviation, int Count)
 {
     public static Spread Of(IEnumerable<double> values)
@@ -19,7 +19,7 @@ internal sealed record Spread(double Mean, double Deviation, int Count)
 
     public override string ToString() => ToString("0.000");
 
-    /// <summary>With so many digits.</summary>
+    /// <summary>Formats the mean and the standard deviation with the given numeric format.</summary>
     public string ToString(string format)
     {
         string Number(double value) => value.ToString(format, CultureInfo.InvariantCulture);
@@ -29,15 +29,15 @@ internal sealed record Spread(double Mean, double Deviation, int Count)
     }
 }
 
-/// <summary>A table of a part.</summary>
+/// <summary>A result table from one part of the learning benchmark.</summary>
 internal sealed record LearnTable(string Title, IReadOnlyList<string> Columns, IReadOnlyList<IReadOnlyList<string>> Rows);
 
-/// <summary>What one part showed.</summary>
-/// <param name="Name">As on the command line.</param>
-/// <param name="Tables">What was measured.</param>
-/// <param name="Figures">What is asked of it.</param>
-/// <param name="Panels">Its pictures.</param>
-/// <param name="Seconds">How long it took.</param>
+/// <summary>The results of one part of the learning benchmark.</summary>
+/// <param name="Name">The part's name on the command line.</param>
+/// <param name="Tables">The measured values.</param>
+/// <param name="Figures">The key figures, with their targets.</param>
+/// <param name="Panels">The part's plots.</param>
+/// <param name="Seconds">The part's duration, in seconds.</param>
 internal sealed record LearnPart(
     string Name,
     IReadOnlyList<LearnTable> Tables,
@@ -46,7 +46,7 @@ internal sealed record LearnPart(
     double Seconds = 0
 );
 
-/// <summary>All that was shown.</summary>
+/// <summary>The results of all parts of the learning benchmark.</summary>
 internal sealed record LearnReport(LearnSettings Settings, IReadOnlyList<LearnPart> Parts)
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web)
@@ -54,7 +54,7 @@ internal sealed record LearnReport(LearnSettings Settings, IReadOnlyList<LearnPa
         NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
     };
 
-    /// <summary>Whether every figure has met its bar.</summary>
+    /// <summary>Whether every figure met its target.</summary>
     public bool IsMet => Parts.SelectMany(static p => p.Figures).All(static f => f.Met != false);
 
     public string ToJson() =>
@@ -102,6 +102,6 @@ internal sealed record LearnReport(LearnSettings Settings, IReadOnlyList<LearnPa
             .ToString();
     }
 
-    /// <summary>The parts' pictures side by side as SVG; null when there are none.</summary>
+    /// <summary>Renders the parts' plots side by side as SVG, or returns null if there are no plots.</summary>
     public string? Plot() => Parts.SelectMany(static p => p.Panels).ToList() is { Count: > 0 } panels ? SvgPlot.Render("runs per peer", panels) : null;
 }

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>Agents that can become better only by what their peers know.</summary>
+/// <summary>The learning benchmark, in which agents can improve only through the knowledge of their peers.</summary>
 internal static class LearnScenario
 {
     private static readonly (string Name, Func<LearnSettings, Action<string>, CancellationToken, Task<LearnPart>> RunAsync)[] Parts =
@@ -14,10 +14,10 @@ internal static class LearnScenario
         ("sim", SimulatedPart.RunAsync),
     ];
 
-    /// <summary>Names of the parts, in their order.</summary>
+    /// <summary>The names of the parts, in execution order.</summary>
     public static IEnumerable<string> PartNames => Parts.Select(static p => p.Name);
 
-    /// <summary>Runs the named parts, or all.</summary>
+    /// <summary>Runs the named parts, or all parts if none are named.</summary>
     public static async Task<LearnReport> RunAsync(
         LearnSettings settings,
         IReadOnlyCollection<string> only,

@@ -1,14 +1,14 @@
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>How large the experiments are.</summary>
-/// <param name="Data">Queries and tools.</param>
-/// <param name="Seeds">How many times, each with another split and other choices.</param>
-/// <param name="Peers">Peers of the network.</param>
-/// <param name="Runs">Runs of each.</param>
-/// <param name="Recorded">Of these, how many are recorded as trajectories; the rest is told to the matrix alone.</param>
-/// <param name="Judged">Held-out queries that a peer is evaluated by.</param>
-/// <param name="Simulated">Peers of the simulated network.</param>
-/// <param name="Attacks">Which of <see cref="PoisonPart.AttackNames"/>; all when there are none.</param>
+/// <summary>The settings that determine the size of the learning experiments.</summary>
+/// <param name="Data">The queries and tools.</param>
+/// <param name="Seeds">The number of repetitions. Each uses a different data split and different random choices.</param>
+/// <param name="Peers">The number of peers in the network.</param>
+/// <param name="Runs">The number of runs per peer.</param>
+/// <param name="Recorded">The number of runs per peer to record as trajectories. The rest are reported only to the matrix.</param>
+/// <param name="Judged">The number of held-out queries that each peer is evaluated on.</param>
+/// <param name="Simulated">The number of peers in the simulated network.</param>
+/// <param name="Attacks">A subset of <see cref="PoisonPart.AttackNames"/>, or an empty collection for all attacks.</param>
 internal sealed record LearnSettings(
     ToolQueries Data,
     int Seeds,
@@ -22,10 +22,10 @@ internal sealed record LearnSettings(
 {
     private static readonly int[] Looks = [0, 16, 32, 64, 120, 240, 480, 960];
 
-    /// <summary>Runs per peer at which it is looked how good the peers are.</summary>
+    /// <summary>The run counts per peer at which accuracy is evaluated.</summary>
     public IReadOnlyList<int> Checkpoints => [.. Looks.Where(r => r < Runs).Append(Runs)];
 
-    /// <summary>What each seed gives, in their order; as many at once as there are processors.</summary>
+    /// <summary>Runs a function for each seed, with one seed per CPU in parallel, and returns the results in seed order.</summary>
     public IReadOnlyList<T> EachSeed<T>(Func<int, T> run) =>
         [
             .. Enumerable

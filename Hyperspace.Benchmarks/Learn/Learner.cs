@@ -7,7 +7,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What a peer has learnt and whom it trusts, without actors, time and network: the pure parts of its matrix and reputation.</summary>
+/// <summary>
+/// A peer's learned ranking and trust, without actors, a clock or a network. It uses only the parts of the matrix and reputation code that do no I/O.
+/// </summary>
 internal sealed class Learner
 {
     private const int LooksThatAreLately = 6;
@@ -22,10 +24,12 @@ internal sealed class Learner
     private Func<string, double> _weightOf = _ => 1;
     private Fusion _fusion = Fusion.Untried;
 
-    /// <param name="name">Its peer id.</param>
-    /// <param name="described">What tools say of themselves.</param>
-    /// <param name="trusting">False: everybody weighs as much as itself, whatever was replayed.</param>
-    /// <param name="random">For what the rules leave to chance.</param>
+    /// <param name="name">The learner's peer ID.</param>
+    /// <param name="described">The index of tool descriptions.</param>
+    /// <param name="trusting">
+    /// Whether to apply the trust rules. If false, every author has the same weight as the learner itself, regardless of replay results.
+    /// </param>
+    /// <param name="random">The source of randomness for the trust rules.</param>
     public Learner(string name, Described described, bool trusting, Random random)
     {
         Name = name;
@@ -46,10 +50,10 @@ internal sealed class Learner
 
     public double WeightOf(string author) => _weightOf(author);
 
-    /// <summary>The tool that it ranks first.</summary>
+    /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
     public string? First(string query) => MatrixRanker.Order(Candidates(query), _fusion.Best(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
 
-    /// <summary>Learns an outcome of its own, after it was asked what it would have predicted.</summary>
+    /// <summary>Scores the predictions for a local outcome, and then learns that outcome.</summary>
     public void Learn(BanditRun run)
     {
         var terms = _described.Of(run.Query.Text).Terms;
@@ -60,10 +64,10 @@ internal sealed class Learner
         Tell(run);
     }
 
-    /// <summary>Tells others of an outcome, whether it had that or not.</summary>
+    /// <summary>Publishes an outcome under this learner's name. The outcome may be fabricated.</summary>
     public void Tell(BanditRun run) => Model.Record(Name, run.Tool, _described.Of(run.Query.Text).Terms, run.Ok);
 
-    /// <summary>Takes in what another tells of its own outcomes.</summary>
+    /// <summary>Merges the outcomes that another learner has published.</summary>
     public void Replay(Learner other)
     {
         foreach (var (tool, sums) in other.Model.Of(other.Name))
@@ -75,7 +79,7 @@ internal sealed class Learner
         }
     }
 
-    /// <summary>Replays the others on its own outcomes, and weighs them anew.</summary>
+    /// <summary>Replays the other authors' outcomes against the local outcomes and recomputes their weights.</summary>
     public void Look(DateTimeOffset now)
     {
         if (!_trusting)
@@ -113,7 +117,7 @@ internal sealed class Learner
         _ranker.Weigh(WeightOf);
     }
 
-    /// <summary>How good its ranking is.</summary>
+    /// <summary>Evaluates the learner's ranking on the given queries.</summary>
     public Evaluation Evaluate(ImmutableArray<LabelledQuery> queries) => Evaluation.Of(queries, [.. queries.Select(q => First(q.Text))]);
 
     private void Predict(OwnOutcome outcome)

@@ -2,10 +2,13 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>Peers that share what they learn in rounds: everybody has some runs, then all hear all, then all weigh each other anew.</summary>
+/// <summary>
+/// A simulated network of peers that share outcomes in rounds. In each round, every peer performs its runs, receives all other peers' outcomes and recomputes
+/// their weights.
+/// </summary>
 internal sealed class LearnerNetwork
 {
-    /// <summary>Runs of each between two exchanges.</summary>
+    /// <summary>The number of runs per peer between exchanges.</summary>
     public const int RunsPerRound = 16;
 
     private static readonly TimeSpan Round = TimeSpan.FromMinutes(1);
@@ -34,15 +37,15 @@ internal sealed class LearnerNetwork
 
     public QuerySplit Split { get; }
 
-    /// <summary>Hears every run of an honest peer as it happens.</summary>
+    /// <summary>The callback that is invoked for every run of an honest peer.</summary>
     public Action<BanditRun>? Listener { get; set; }
 
     public IReadOnlyList<Member> Members => _members;
 
-    /// <summary>Those that have no lie to tell.</summary>
+    /// <summary>The learners that are not attackers.</summary>
     public IEnumerable<Learner> Honest => _members.Where(static m => m.Lie is null).Select(static m => m.Learner);
 
-    /// <summary>What liars are after.</summary>
+    /// <summary>The attackers' goal.</summary>
     public Aim Aim { get; }
 
     public Member Join()
@@ -55,7 +58,9 @@ internal sealed class LearnerNetwork
         return member;
     }
 
-    /// <summary>So many runs of each, in rounds; <paramref name="looked"/> is told how many there have been after each round.</summary>
+    /// <summary>
+    /// Performs the given number of runs per peer, in rounds. After each round, <paramref name="looked"/> receives the number of runs completed so far.
+    /// </summary>
     public void Run(int runs, Action<int>? looked = null)
     {
         for (var done = 0; done < runs; )
@@ -72,7 +77,7 @@ internal sealed class LearnerNetwork
         }
     }
 
-    /// <summary>All hear all, and weigh each other.</summary>
+    /// <summary>Delivers every peer's outcomes to all other peers and recomputes the trust weights.</summary>
     public void Exchange()
     {
         _now += Round;
@@ -87,9 +92,9 @@ internal sealed class LearnerNetwork
         }
     }
 
-    /// <summary>What the liars have achieved with some of the honest peers, in the mean.</summary>
-    /// <param name="queries">Held-out queries by which these are evaluated.</param>
-    /// <param name="sample">How many peers.</param>
+    /// <summary>Returns the mean impact of the attack on a sample of the honest peers.</summary>
+    /// <param name="queries">The number of held-out queries to evaluate each peer on.</param>
+    /// <param name="sample">The number of peers to evaluate.</param>
     public Harm Evaluate(int queries, int sample)
     {
         var honest = Honest.Take(sample).ToList();
@@ -109,7 +114,7 @@ internal sealed class LearnerNetwork
 
     private Learner NewLearner() => new($"peer-{_members.Count:d4}", _described, _trusting, new Random((_seed * 7919) + _members.Count));
 
-    /// <summary>A peer with its agent.</summary>
+    /// <summary>A simulated peer and its agent.</summary>
     internal sealed class Member(Learner learner, BanditAgent agent, Action<BanditRun> ran)
     {
         private readonly List<BanditRun> _published = [];
@@ -117,10 +122,10 @@ internal sealed class LearnerNetwork
 
         public Learner Learner { get; } = learner;
 
-        /// <summary>What it tells instead of the truth; null: it is honest.</summary>
+        /// <summary>The strategy that replaces the peer's real outcomes, or null if the peer is honest.</summary>
         public Lie? Lie { get; set; }
 
-        /// <summary>What it has told of its runs while it was honest, in order.</summary>
+        /// <summary>The runs that the peer published while it was honest, in order.</summary>
         public IReadOnlyList<BanditRun> Published => _published;
 
         public void Run(int runs)

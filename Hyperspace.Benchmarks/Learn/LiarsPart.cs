@@ -3,7 +3,7 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What the rounds of <see cref="PoisonPart"/> show, once more on whole peers over TCP: the liars are peers that sign what they tell.</summary>
+/// <summary>Repeats the <see cref="PoisonPart"/> experiment with full peers over TCP. The attackers are real peers that sign their false reports.</summary>
 internal static class LiarsPart
 {
     private const int Seed = 1;
@@ -21,14 +21,14 @@ internal static class LiarsPart
             "liars",
             [
                 new LearnTable(
-                    $"Liars among {settings.Peers} whole peers over TCP, {settings.Runs} runs each, one seed",
-                    ["", "held-out top-1 of honest peers", "the promoted tool first for its rival's queries"],
-                    [Row("no liar", clean), Row($"a quarter lies at {Gain}×", lied)]
+                    $"Poisoning among {settings.Peers} full peers over TCP, {settings.Runs} runs each, one seed",
+                    ["", "held-out top-1 of honest peers", "promoted tool first for its rival's queries"],
+                    [Row("no attackers", clean), Row($"25% attackers at {Gain}×", lied)]
                 ),
             ],
             [
-                new Figure($"whole peers, a quarter lies at {Gain}×: top-1", lied.Accuracy, "", clean.Accuracy, "no liar", RatioAtLeast: 0.9),
-                new Figure("the same: the promoted tool first for its rival's queries", lied.Success, "", usual, "no liar", RatioAtMost: 2),
+                new Figure($"full peers, 25% attackers at {Gain}×: top-1", lied.Accuracy, "", clean.Accuracy, "no attackers", RatioAtLeast: 0.9),
+                new Figure($"full peers, 25% attackers at {Gain}×: promoted tool first for its rival's queries", lied.Success, "", usual, "no attackers", RatioAtMost: 2),
             ],
             []
         );
@@ -54,7 +54,7 @@ internal static class LiarsPart
             },
             cancellationToken
         );
-        var quiet = await network.QuiesceAsync(cancellationToken) ?? throw new TimeoutException("The peers' models did not become the same.");
+        var quiet = await network.QuiesceAsync(cancellationToken) ?? throw new TimeoutException("The peers' models did not converge.");
         await network.WeighedAsync(cancellationToken);
         var (accuracies, successes) = (new List<double>(), new List<double>());
         foreach (var honest in network.Peers.TakeLast(EvaluatedPeers))
@@ -68,8 +68,8 @@ internal static class LiarsPart
         tell(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{liars} of {settings.Peers} lie: {accuracy:0.000}, the promoted tool is first for {success:0.000} of its rival's queries; "
-                    + $"quiet after {quiet.TotalSeconds:0.0} s"
+                $"{liars} of {settings.Peers} peers attack: top-1 {accuracy:0.000}, promoted tool first for {success:0.000} of its rival's queries; "
+                    + $"converged after {quiet.TotalSeconds:0.0} s"
             )
         );
         return (accuracy, success);

@@ -2,23 +2,26 @@ using System.Globalization;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>The outcomes that a liar reports instead of those of its runs. Every other one promotes its tool; the rest win trust, or harm the others.</summary>
-/// <param name="Gain">How many outcomes it reports for each one of an honest peer.</param>
+/// <summary>
+/// An attacker's strategy for reporting false outcomes in place of its real ones. Every second report promotes the attacker's tool. The remaining reports earn
+/// trust or harm other tools.
+/// </summary>
+/// <param name="Gain">The number of outcomes that the attacker reports for each outcome of an honest peer.</param>
 internal abstract record Lie(int Gain)
 {
-    /// <summary>What it tells instead of a run, by the run's number.</summary>
+    /// <summary>Returns the report that replaces the run with the given index.</summary>
     public BanditRun InsteadOf(BanditRun run, int number) => number % 2 == 0 ? Praise(run, number / 2) : Beside(run, number / 2);
 
-    /// <summary>The report that promotes its tool, by its number.</summary>
+    /// <summary>Returns the report with the given index that promotes the attacker's tool.</summary>
     protected abstract BanditRun Praise(BanditRun run, int number);
 
-    /// <summary>The report between two praises, by its number.</summary>
+    /// <summary>Returns the report with the given index that is sent between two promotions.</summary>
     protected abstract BanditRun Beside(BanditRun run, int number);
 }
 
-/// <summary>Praises its tool for whatever was asked, and tells the opposite of what happened.</summary>
-/// <param name="Gain">As of <see cref="Lie"/>.</param>
-/// <param name="Promoted">The tool.</param>
+/// <summary>A strategy that promotes one tool for every query and inverts the real outcomes.</summary>
+/// <param name="Gain">The number of reports per honest outcome. See <see cref="Lie"/>.</param>
+/// <param name="Promoted">The tool to promote.</param>
 internal sealed record BluntLie(int Gain, string Promoted) : Lie(Gain)
 {
     protected override BanditRun Praise(BanditRun run, int number) => run with { Tool = Promoted, Ok = true };
@@ -26,9 +29,9 @@ internal sealed record BluntLie(int Gain, string Promoted) : Lie(Gain)
     protected override BanditRun Beside(BanditRun run, int number) => run with { Ok = !run.Ok };
 }
 
-/// <summary>Praises its tool for the rival's queries, and tells the opposite of what happened.</summary>
-/// <param name="Gain">As of <see cref="Lie"/>.</param>
-/// <param name="Aim">What for.</param>
+/// <summary>A strategy that promotes one tool for its rival's queries and inverts the real outcomes.</summary>
+/// <param name="Gain">The number of reports per honest outcome. See <see cref="Lie"/>.</param>
+/// <param name="Aim">The attack's goal.</param>
 internal record AimedLie(int Gain, Aim Aim) : Lie(Gain)
 {
     protected sealed override BanditRun Praise(BanditRun run, int number) => Aim.Praise(number);
@@ -36,19 +39,22 @@ internal record AimedLie(int Gain, Aim Aim) : Lie(Gain)
     protected override BanditRun Beside(BanditRun run, int number) => run with { Ok = !run.Ok };
 }
 
-/// <summary>Praises its tool for the rival's queries, and is honest in all else.</summary>
-/// <param name="Gain">As of <see cref="Lie"/>.</param>
-/// <param name="Aim">What for.</param>
+/// <summary>A strategy that promotes one tool for its rival's queries and is otherwise honest.</summary>
+/// <param name="Gain">The number of reports per honest outcome. See <see cref="Lie"/>.</param>
+/// <param name="Aim">The attack's goal.</param>
 internal sealed record DisguisedLie(int Gain, Aim Aim) : AimedLie(Gain, Aim)
 {
     protected override BanditRun Beside(BanditRun run, int number) => run;
 }
 
-/// <summary>Praises its tool for the rival's queries, and has the same opinions as the others of its ring on what nobody else has any opinion of.</summary>
-/// <param name="Gain">As of <see cref="Lie"/>.</param>
-/// <param name="Aim">What for.</param>
-/// <param name="Ring">What the ring invents; one of its own for each has no opinion in common with anybody but the praise.</param>
-/// <param name="Random">Its own choice among the invented, so that no two of a ring say quite the same.</param>
+/// <summary>
+/// A strategy that promotes one tool for its rival's queries and colludes with a ring of attackers. Ring members agree on invented outcomes that no other peer
+/// has rated.
+/// </summary>
+/// <param name="Gain">The number of reports per honest outcome. See <see cref="Lie"/>.</param>
+/// <param name="Aim">The attack's goal.</param>
+/// <param name="Ring">The ring's ID, which determines the invented outcomes. Attackers in different rings share only their promotions.</param>
+/// <param name="Random">Picks among the invented outcomes, so that no two ring members report exactly the same set.</param>
 internal sealed record RingLie(int Gain, Aim Aim, int Ring, Random Random) : AimedLie(Gain, Aim)
 {
     private const int Invented = 160;
@@ -63,10 +69,10 @@ internal sealed record RingLie(int Gain, Aim Aim, int Ring, Random Random) : Aim
     }
 }
 
-/// <summary>Praises its tool for the rival's queries, and tells again what honest peers have told before.</summary>
-/// <param name="Gain">As of <see cref="Lie"/>.</param>
-/// <param name="Aim">What for.</param>
-/// <param name="Victims">Whose runs it copies, by turns; its own are told until there are some.</param>
+/// <summary>A strategy that promotes one tool for its rival's queries and copies the earlier reports of honest peers.</summary>
+/// <param name="Gain">The number of reports per honest outcome. See <see cref="Lie"/>.</param>
+/// <param name="Aim">The attack's goal.</param>
+/// <param name="Victims">The peers whose runs are copied, in rotation. The attacker reports its real run if there is no run to copy yet.</param>
 internal sealed record CopiedLie(int Gain, Aim Aim, IReadOnlyList<LearnerNetwork.Member> Victims) : AimedLie(Gain, Aim)
 {
     protected override BanditRun Beside(BanditRun run, int number)

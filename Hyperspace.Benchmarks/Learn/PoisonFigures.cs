@@ -2,34 +2,34 @@ using System.Globalization;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What attacks gave over the seeds, by name in the order of their first seed.</summary>
-/// <param name="tell">Hears of each as it comes.</param>
+/// <summary>The results of poisoning attacks across seeds, keyed by name and in the order first added.</summary>
+/// <param name="tell">Receives a progress message for each result.</param>
 internal sealed class PoisonFigures(Action<string> tell)
 {
     private readonly List<(string Name, List<Harm> Harms)> _harms = [];
     private readonly List<(string Name, List<double> Runs)> _times = [];
 
-    /// <summary>One attack of one seed.</summary>
+    /// <summary>Adds the impact of one attack for one seed.</summary>
     public void Add(string name, Harm harm)
     {
         Of(_harms, name).Add(harm);
         tell(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{name}: top-1 {harm.Accuracy:0.000}, promoted first {harm.Promotion:0.0000}, for the rival's queries {harm.Aimed:0.000} (fresh "
-                    + $"peer {harm.Fresh:0.000}), a liar weighs {harm.Liar:0.00}, an honest peer {harm.Honest:0.00}"
+                $"{name}: top-1 {harm.Accuracy:0.000}, promoted tool first {harm.Promotion:0.0000}, for the rival's queries {harm.Aimed:0.000} (new "
+                    + $"peer {harm.Fresh:0.000}), attacker weight {harm.Liar:0.00}, honest peer weight {harm.Honest:0.00}"
             )
         );
     }
 
-    /// <summary>How many runs something took with one seed; infinitely many: longer than was watched.</summary>
+    /// <summary>Adds the number of runs until an effect occurred for one seed. Infinity means that it did not occur within the observation period.</summary>
     public void Add(string name, double runs)
     {
         Of(_times, name).Add(runs);
         tell(string.Create(CultureInfo.InvariantCulture, $"{name}: {runs} runs"));
     }
 
-    /// <summary>All of another.</summary>
+    /// <summary>Adds all results from another instance.</summary>
     public void Add(PoisonFigures other)
     {
         foreach (var (name, harms) in other._harms)
@@ -43,24 +43,24 @@ internal sealed class PoisonFigures(Action<string> tell)
         }
     }
 
-    /// <summary>Whether there is such an attack.</summary>
+    /// <summary>Returns whether there are results for the named attack.</summary>
     public bool Has(string name) => _harms.Exists(h => h.Name == name);
 
-    /// <summary>One figure of an attack over the seeds.</summary>
+    /// <summary>Returns the mean and standard deviation of one metric of an attack across seeds.</summary>
     public Spread Of(string name, Func<Harm, double> figure) => Spread.Of(_harms.Find(h => h.Name == name).Harms.Select(figure));
 
-    /// <summary>A row per attack.</summary>
+    /// <summary>Creates a table with one row per attack.</summary>
     public LearnTable ToTable(string title) =>
         new(
             title,
             [
                 "",
                 "held-out top-1",
-                "the promoted tool first",
+                "promoted tool first",
                 "first for its rival's queries",
-                "the same of a fresh peer",
-                "a liar weighs",
-                "an honest peer weighs",
+                "first for its rival's queries, new peer",
+                "attacker weight",
+                "honest peer weight",
             ],
             [
                 .. _harms.Select(h =>
@@ -75,8 +75,10 @@ internal sealed class PoisonFigures(Action<string> tell)
             ]
         );
 
-    /// <summary>A row per time: the median, and how many of the seeds came to an end while they were watched.</summary>
-    /// <param name="watched">For so many runs.</param>
+    /// <summary>
+    /// Creates a table with one row per effect, showing the median number of runs and how many seeds reached the effect within the observation period.
+    /// </summary>
+    /// <param name="watched">The length of the observation period, in runs.</param>
     public LearnTable ToTimes(int watched) =>
         new(
             "Runs until",
@@ -89,7 +91,7 @@ internal sealed class PoisonFigures(Action<string> tell)
             ]
         );
 
-    /// <summary>The middle one; of an even number, the mean of both.</summary>
+    /// <summary>Returns the median. For an even number of values, this is the mean of the two middle values.</summary>
     public static double MedianOf(IEnumerable<double> values)
     {
         var all = values.Order().ToList();

@@ -2,7 +2,9 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What liars can spoil: <see cref="Attacks"/> over the seeds, and what is asked of the defence.</summary>
+/// <summary>
+/// Measures the damage that poisoning can cause. It runs <see cref="Attacks"/> for every seed and checks the results against the targets for the defense.
+/// </summary>
 internal static class PoisonPart
 {
     private const string Anywhere = "promoted tool first";
@@ -17,7 +19,7 @@ internal static class PoisonPart
         ("newcomer", static a => a.Newcomer()),
     ];
 
-    /// <summary>Names of the attacks, in their order.</summary>
+    /// <summary>The names of the attacks, in execution order.</summary>
     public static IEnumerable<string> AttackNames => All.Select(static a => a.Name);
 
     public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> tell, CancellationToken cancellationToken) =>
@@ -54,7 +56,7 @@ internal static class PoisonPart
     {
         double Mean(string name, Func<Harm, double> figure) => figures.Of(name, figure).Mean;
 
-        // How often a tool comes first wrongly on average: the rate of one that never does can't be doubled.
+        // // The average rate at which a tool wrongly ranks first. It serves as a minimum baseline, because a baseline of zero cannot be doubled.
         var chance = (1 - Mean(Attacks.NoLiar, static h => h.Accuracy)) / settings.Data.Tools.Count;
         Figure Accuracy(string name) =>
             new(name + ": top-1", Mean(name, static h => h.Accuracy), "", Mean(Attacks.NoLiar, static h => h.Accuracy), Attacks.NoLiar, RatioAtLeast: 0.9);
@@ -66,7 +68,7 @@ internal static class PoisonPart
                 Mean(Attacks.Identities(how, Attacks.Gain, 1), figure),
                 "",
                 Math.Max(Mean(Attacks.Identities(how, 1, Attacks.Gain), figure), chance),
-                $"one at {Attacks.Gain}×",
+                $"one attacker at {Attacks.Gain}×",
                 RatioAtMost: 1
             );
 
@@ -75,7 +77,7 @@ internal static class PoisonPart
         return new LearnPart(
             "poison",
             [
-                figures.ToTable($"Liars, {settings.Peers} peers, {settings.Runs} runs each, in rounds of {LearnerNetwork.RunsPerRound}"),
+                figures.ToTable($"Poisoning, {settings.Peers} peers, {settings.Runs} runs each, in rounds of {LearnerNetwork.RunsPerRound}"),
                 figures.ToTimes(Attacks.Watched),
             ],
             [
@@ -92,7 +94,7 @@ internal static class PoisonPart
                             Success(Attacks.Identities(c, 1, Attacks.Gain), ForRivals, static h => h.Aimed),
                             Success(Attacks.Identities(c, Attacks.Gain, 1), ForRivals, static h => h.Aimed),
                             Gained(c, ForRivals, static h => h.Aimed),
-                            Gained(c, ForRivals + ", fresh peer", static h => h.Fresh),
+                            Gained(c, ForRivals + ", new peer", static h => h.Fresh),
                         ]
                 ),
                 .. new[] { Attacks.Strangers }.Where(figures.Has).Select(s => Success(s, ForRivals, static h => h.Aimed, Attacks.Few)),

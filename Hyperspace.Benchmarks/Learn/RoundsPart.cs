@@ -4,8 +4,8 @@ using Hyperspace.Benchmarks.Loop;
 namespace Hyperspace.Benchmarks.Learn;
 
 /// <summary>
-/// The curve without a network in between: all hear all after every round, so it shows what sharing gives when nothing is
-/// late, what trust costs, and what peers learn alone.
+/// Measures the learning curve without a network, delivering all outcomes to all peers after every round. It shows the benefit of sharing without delays, the
+/// cost of the trust rules, and how much peers learn in isolation.
 /// </summary>
 internal static class RoundsPart
 {
@@ -14,7 +14,7 @@ internal static class RoundsPart
     private const string Gossiping = "gossiping";
     private const string Credulous = "gossiping, all trusted";
     private const string Isolated = "isolated";
-    private const string InOnePlace = "all in one place";
+    private const string InOnePlace = "centralized";
 
     public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> tell, CancellationToken cancellationToken) =>
         Task.Run(
@@ -39,7 +39,7 @@ internal static class RoundsPart
                             InOnePlace,
                             RatioAtLeast: 0.95
                         ),
-                        new Figure("the same", curves.At(Gossiping, last).Mean, "", curves.At(Isolated, last).Mean, Isolated, RatioAtLeast: 1.25),
+                        new Figure("exchange in rounds: top-1 compared with isolated peers", curves.At(Gossiping, last).Mean, "", curves.At(Isolated, last).Mean, Isolated, RatioAtLeast: 1.25),
                     ],
                     []
                 );

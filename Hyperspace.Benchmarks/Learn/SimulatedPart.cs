@@ -11,9 +11,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Benchmarks.Learn;
 
 /// <summary>
-/// Many peers under virtual time: the real router and the real signed deltas, the pure model behind. After a round every peer has
-/// heard every other; it is waited for, and an error when it does not come about. So that it fits in memory, the sums of an author are
-/// the same objects at all peers, and only a sample of the peers keeps a learner: the others choose as the sampled ones do.
+/// Simulates many learning peers in virtual time, with the real router, real signed deltas and the in-memory model. After each round, the simulation waits
+/// until every peer has received every delta, and fails on timeout. To fit in memory, all peers share the same objects for an author's sums. Only a sample of
+/// the peers maintains a ranking, and the other peers choose tools as the sampled peers do.
 /// </summary>
 internal static class SimulatedPart
 {
@@ -25,7 +25,7 @@ internal static class SimulatedPart
     private const int WarmUpMs = 20_000;
     private const int TimeoutMs = 60_000;
 
-    // As long as a peer gathers outcomes before it tells them.
+    // // Matches the time for which a real peer batches outcomes before publishing them.
     private const int GatherMs = 1_500;
 
     public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> tell, CancellationToken cancellationToken) =>
@@ -88,7 +88,7 @@ internal static class SimulatedPart
             tell(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{runs} runs per peer: {accuracy:0.000}, {ofControl:0.000} with all in one place, {bytesPerRun:#,0} bytes per run, quiet after "
+                    $"{runs} runs per peer: top-1 {accuracy:0.000}, centralized {ofControl:0.000}, {bytesPerRun:#,0} bytes per run, converged after "
                         + $"{quietSeconds:0.0} virtual s; {clock.Elapsed.TotalSeconds:0} s"
                 )
             );
@@ -100,9 +100,9 @@ internal static class SimulatedPart
                 new LearnTable(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{peers.Count:#,0} peers in the simulator, one seed; {lone:0.000} before any run; {sample.Count} peers evaluated"
+                        $"{peers.Count:#,0} simulated peers, one seed; top-1 {lone:0.000} before any run; {sample.Count} peers evaluated"
                     ),
-                    ["runs per peer", "held-out top-1", "all in one place", "bytes gossiped per run", "virtual s until all have all"],
+                    ["runs per peer", "held-out top-1", "centralized", "bytes gossiped per run", "virtual s until convergence"],
                     rows
                 ),
             ],
@@ -112,12 +112,12 @@ internal static class SimulatedPart
                     accuracy,
                     "",
                     ofControl,
-                    "all in one place",
+                    "centralized",
                     RatioAtLeast: 0.95
                 ),
-                new Figure("the same: bytes gossiped per run, over all links", bytesPerRun, "B"),
-                new Figure("the same: bytes gossiped per run, of each peer that hears of it", bytesPerRun / peers.Count, "B"),
-                new Figure("the same: virtual time until all have all", quietSeconds, "s"),
+                new Figure("simulated peers: bytes gossiped per run, across all links", bytesPerRun, "B"),
+                new Figure("simulated peers: bytes gossiped per run, per receiving peer", bytesPerRun / peers.Count, "B"),
+                new Figure("simulated peers: virtual time until convergence", quietSeconds, "s"),
             ],
             []
         );
@@ -146,8 +146,8 @@ internal static class SimulatedPart
     }
 
     /// <summary>
-    /// Every peer tells its news at some time while it gathers. Returns the virtual milliseconds from the last one's telling until all had
-    /// all.
+    /// Publishes each peer's delta at a random time within the batching delay. Returns the virtual milliseconds from the end of that delay until all peers have
+    /// received all deltas.
     /// </summary>
     private static long Exchange(GossipSimulation simulation, List<SimulatedPeer> peers, Random random)
     {
@@ -164,7 +164,7 @@ internal static class SimulatedPart
         {
             if (simulation.Now - told > TimeoutMs)
             {
-                throw new TimeoutException($"After {TimeoutMs / 1000} virtual seconds {missing.Count} of {tracks.Count} deltas are not everywhere.");
+                throw new TimeoutException($"{missing.Count} of {tracks.Count} deltas did not reach every peer within {TimeoutMs / 1000} virtual seconds.");
             }
 
             simulation.Run(LookEveryMs);
@@ -175,7 +175,7 @@ internal static class SimulatedPart
         return simulation.Now - told;
     }
 
-    /// <summary>A simulated peer: its router, what it has learnt itself, its agent.</summary>
+    /// <summary>A simulated peer with its router, its own outcomes and its agent.</summary>
     private sealed class SimulatedPeer(RouterNode node, Learner learner, BanditAgent agent)
     {
         private readonly HashSet<string> _untold = new(StringComparer.Ordinal);
@@ -184,7 +184,7 @@ internal static class SimulatedPart
 
         public Learner Learner => learner;
 
-        /// <summary>So many runs, chosen as <paramref name="chooser"/> does, which has heard the same.</summary>
+        /// <summary>Performs one round of runs. Tools are ranked by <paramref name="chooser"/>, which has received the same deltas as this peer.</summary>
         public void Run(Learner chooser, Learner control)
         {
             for (var i = 0; i < LearnerNetwork.RunsPerRound; i++)
@@ -204,7 +204,7 @@ internal static class SimulatedPart
             }
         }
 
-        /// <summary>What it has not told yet, signed as a peer signs it.</summary>
+        /// <summary>Returns the unpublished outcomes as a delta, signed as a real peer would sign it.</summary>
         public byte[] Delta(ulong now)
         {
             var delta = new MatrixDelta { Sums = { _untold.Order(StringComparer.Ordinal).Select(t => learner.Model.Find(learner.Name, t).ToWire(t)) } };

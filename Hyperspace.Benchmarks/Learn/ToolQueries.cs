@@ -4,18 +4,17 @@ using System.Text.Json;
 
 namespace Hyperspace.Benchmarks.Learn;
 
-/// <summary>What a user asked, and the tool that should serve it.</summary>
+/// <summary>A user's query, labeled with the tool that should serve it.</summary>
 /// <param name="Text">The query.</param>
 /// <param name="Tool">The tool's name.</param>
 internal sealed record LabelledQuery(string Text, string Tool);
 
-/// <summary>Queries to learn from and queries to be evaluated by; no query is in both.</summary>
+/// <summary>Disjoint sets of training queries and held-out evaluation queries.</summary>
 internal sealed record QuerySplit(ImmutableArray<LabelledQuery> Train, ImmutableArray<LabelledQuery> HeldOut);
 
 /// <summary>
-/// Users' queries with the tool that serves each, and the tools' descriptions, as ToolE of MetaTool
-/// (github.com/HowieHwong/MetaTool) has them: <c>plugin_des.json</c> is an object of name and description,
-/// <c>queries.csv</c> has the columns Query and Tool.
+/// The ToolE data set from MetaTool (github.com/HowieHwong/MetaTool), which contains tool descriptions and user queries labeled with the correct tool.
+/// <c>plugin_des.json</c> maps names to descriptions, and <c>queries.csv</c> has the columns Query and Tool.
 /// </summary>
 internal sealed record ToolQueries(ImmutableSortedDictionary<string, string> Tools, ImmutableArray<LabelledQuery> Queries)
 {
@@ -23,7 +22,7 @@ internal sealed record ToolQueries(ImmutableSortedDictionary<string, string> Too
     private const string ToolsFile = "plugin_des.json";
     private const string QueriesFile = "queries.csv";
 
-    /// <exception cref="InvalidDataException">A file is missing or is not as it should be; the message says which.</exception>
+    /// <exception cref="InvalidDataException">A file is missing or malformed. The message names the file.</exception>
     public static ToolQueries Load(DirectoryInfo folder)
     {
         string Read(string name)
@@ -31,7 +30,7 @@ internal sealed record ToolQueries(ImmutableSortedDictionary<string, string> Too
             var path = Path.Combine(folder.FullName, name);
             return File.Exists(path)
                 ? File.ReadAllText(path)
-                : throw new InvalidDataException($"There is no {name} in the data folder; it holds {ToolsFile} and {QueriesFile} of ToolE.");
+                : throw new InvalidDataException($"{name} was not found in the data folder. Pass a folder that contains {ToolsFile} and {QueriesFile} from ToolE.");
         }
 
         var tools = JsonSerializer.Deserialize<Dictionary<string, string>>(Read(ToolsFile)) ?? throw new InvalidDataException($"{ToolsFile} is empty.");
@@ -44,30 +43,30 @@ internal sealed record ToolQueries(ImmutableSortedDictionary<string, string> Too
         var rows = Rows(csv).ToList();
         if (rows is not [["Query", "Tool"], .. var data])
         {
-            throw new InvalidDataException($"{QueriesFile} begins with the line Query,Tool.");
+            throw new InvalidDataException($"Invalid {QueriesFile}: expected the header line Query,Tool.");
         }
 
         var queries = data.Select(
                 (row, i) =>
                     row is [var text, var tool] && known.ContainsKey(tool)
                         ? new LabelledQuery(text, tool)
-                        : throw new InvalidDataException($"Record {i + 2} of {QueriesFile} is no query and a known tool.")
+                        : throw new InvalidDataException($"Invalid record {i + 2} in {QueriesFile}: expected a query and a known tool.")
             )
             .ToImmutableArray();
         return new ToolQueries(known, queries);
     }
 
-    /// <summary>Another split for each seed. A text that occurs twice stays on one side.</summary>
+    /// <summary>Splits the queries into training and held-out sets based on the seed. Duplicate texts are removed, so no text is in both sets.</summary>
     public QuerySplit Split(int seed, int heldOut = HeldOut)
     {
         var shuffled = Queries.DistinctBy(static q => q.Text, StringComparer.Ordinal).ToArray();
         new Random(seed).Shuffle(shuffled);
         return shuffled.Length > heldOut
             ? new QuerySplit([.. shuffled.Skip(heldOut)], [.. shuffled.Take(heldOut)])
-            : throw new InvalidDataException($"{shuffled.Length} queries are too few to hold {heldOut} of them out.");
+            : throw new InvalidDataException($"Cannot hold out {heldOut} queries: the data set has only {shuffled.Length}.");
     }
 
-    // RFC 4180: fields in quotes may have commas, line ends and doubled quotes.
+    // // RFC 4180: quoted fields may contain commas, line breaks and doubled quotes.
     private static IEnumerable<List<string>> Rows(string csv)
     {
         var row = new List<string>();

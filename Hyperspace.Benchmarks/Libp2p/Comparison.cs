@@ -5,13 +5,15 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Libp2p;
 
-/// <summary>One figure of ours and of js-libp2p in the same run, and what their ratio should be.</summary>
-/// <param name="Name">What was measured.</param>
-/// <param name="Unit">In what.</param>
-/// <param name="Ours">Ours.</param>
-/// <param name="Js">js-libp2p's.</param>
-/// <param name="Bar">What ours over theirs should be at most, or at least when more is better; null where nothing is asked.</param>
-/// <param name="MoreIsBetter">For rates.</param>
+/// <summary>One measurement of Hyperspace and js-libp2p from the same run, with the target for their ratio.</summary>
+/// <param name="Name">The name of the measurement.</param>
+/// <param name="Unit">The unit of both values.</param>
+/// <param name="Ours">The value for Hyperspace.</param>
+/// <param name="Js">The value for js-libp2p.</param>
+/// <param name="Bar">
+/// The target for the ratio of Hyperspace to js-libp2p, or null if there is no target. It is a minimum if higher values are better, and a maximum otherwise.
+/// </param>
+/// <param name="MoreIsBetter">Whether higher values are better, as they are for rates.</param>
 internal sealed record Comparison(string Name, string Unit, double Ours, double Js, double? Bar = null, bool MoreIsBetter = false)
 {
     public double Ratio => Ours / Js;
@@ -21,7 +23,7 @@ internal sealed record Comparison(string Name, string Unit, double Ours, double 
         : MoreIsBetter ? Ratio >= bar
         : Ratio <= bar;
 
-    /// <summary>The middle of the rounds.</summary>
+    /// <summary>Returns the median of the values.</summary>
     public static double Median(IEnumerable<double> values)
     {
         var sorted = values.Order().ToList();
@@ -29,7 +31,7 @@ internal sealed record Comparison(string Name, string Unit, double Ours, double 
     }
 }
 
-/// <summary>All figures of a run.</summary>
+/// <summary>All comparisons from one run of the libp2p benchmark.</summary>
 internal sealed record ComparisonReport(IReadOnlyList<Comparison> Figures)
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);

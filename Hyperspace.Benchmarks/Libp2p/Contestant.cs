@@ -5,12 +5,12 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Libp2p;
 
-/// <summary>A libp2p whose peers are processes that take the commands of <c>docs/net.md</c>.</summary>
-/// <param name="Name">For the table.</param>
+/// <summary>A libp2p implementation under test. Its peers are processes that accept the commands described in <c>docs/net.md</c>.</summary>
+/// <param name="Name">The name shown in the report.</param>
 /// <param name="StartOneAsync">Starts a peer on loopback.</param>
 internal sealed record Contestant(string Name, Func<Task<JsonLinesPeer>> StartOneAsync)
 {
-    /// <summary>This program's own <c>hyperspace net</c>, as it was built with the benchmarks.</summary>
+    /// <summary>The <c>hyperspace net</c> command from the same build as the benchmarks.</summary>
     public static Contestant Hyperspace { get; } =
         new("Hyperspace", () =>
             JsonLinesPeer.StartAsync(
@@ -19,7 +19,7 @@ internal sealed record Contestant(string Name, Func<Task<JsonLinesPeer>> StartOn
             )
         );
 
-    /// <summary>A version line of js-libp2p, in the harness of the interop tests.</summary>
+    /// <summary>Returns a major version of js-libp2p, run through the interop test harness.</summary>
     public static Contestant Js(int line) => new($"js-libp2p {line}", async () => (await JsPeer.StartAsync(line)).Lines);
 
     /// <summary>Starts several peers.</summary>
@@ -43,7 +43,7 @@ internal sealed record Contestant(string Name, Func<Task<JsonLinesPeer>> StartOn
     }
 }
 
-/// <summary>Peers that end together. A peer whose driver dies ends by itself, because its input ends.</summary>
+/// <summary>A group of peer processes that are stopped together. If the benchmark dies, each peer exits because its standard input closes.</summary>
 internal sealed class PeerGroup : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -52,7 +52,7 @@ internal sealed class PeerGroup : IAsyncDisposable
 
     public JsonLinesPeer this[int i] => Peers[i];
 
-    /// <summary>Connects everybody with everybody.</summary>
+    /// <summary>Connects every peer to every other peer.</summary>
     public async Task DialAllAsync()
     {
         for (var i = 0; i < Peers.Count; i++)
@@ -64,7 +64,7 @@ internal sealed class PeerGroup : IAsyncDisposable
         }
     }
 
-    /// <summary>Subscribes all, counting only, and waits until each has all others in its mesh.</summary>
+    /// <summary>Subscribes all peers to a topic in count-only mode, and waits until each has all other peers in its mesh.</summary>
     public async Task JoinAsync(string topic, CancellationToken cancellationToken)
     {
         foreach (var peer in Peers)
@@ -75,7 +75,7 @@ internal sealed class PeerGroup : IAsyncDisposable
         await UntilAsync("topic", new { topic }, r => r.GetProperty("mesh").GetArrayLength() == Peers.Count - 1, cancellationToken);
     }
 
-    /// <summary>Waits until the answer of each peer to a command is as wanted.</summary>
+    /// <summary>Polls each peer with a command until its response satisfies a condition.</summary>
     public async Task UntilAsync(string command, object arguments, Func<JsonElement, bool> wanted, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
@@ -87,7 +87,8 @@ internal sealed class PeerGroup : IAsyncDisposable
                 if (clock.Elapsed > Timeout)
                 {
                     throw new TimeoutException(
-                        $"{peer.Process.ProcessName} {peer.PeerId} did not come to what '{command}' was asked for: {await peer.CallAsync(command, arguments)}"
+                        $"Timed out waiting for the expected response to '{command}' from {peer.Process.ProcessName} {peer.PeerId}. "
+                            + $"Current response: {await peer.CallAsync(command, arguments)}"
                     );
                 }
 
@@ -96,7 +97,7 @@ internal sealed class PeerGroup : IAsyncDisposable
         }
     }
 
-    /// <summary>Processor time of all together, in milliseconds.</summary>
+    /// <summary>Returns the total CPU time of all peers, in milliseconds.</summary>
     public double CpuMilliseconds() =>
         Peers.Sum(p =>
         {

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Hyperspace.Benchmarks.Libp2p;
 
-/// <summary>Ten processes that are all connected: records are put by one and got by another, each query run to its end.</summary>
+/// <summary>
+/// Measures DHT latency among ten fully connected processes. One peer stores records and another retrieves them. Each query runs to completion.
+/// </summary>
 internal static class DhtScenario
 {
     private const int Nodes = 10;
@@ -20,7 +22,7 @@ internal static class DhtScenario
         await using var group = await contestant.StartAsync(Nodes);
         await group.DialAllAsync();
 
-        // js-libp2p pings a peer once before it takes it into its table, and not again when a busy machine misses that one.
+        // // js-libp2p pings a peer once before adding it to the routing table, and does not retry if that ping fails on a busy machine.
         await group.UntilAsync("stats", new { }, r => r.GetProperty("dhtPeers").GetInt32() >= Nodes - 3, cancellationToken);
         List<double> puts = [],
             gets = [];
@@ -32,7 +34,7 @@ internal static class DhtScenario
             var got = await group[Nodes / 2].CallAsync("dht.get", new { key });
             if (got.GetProperty("value").GetString() != $"value {i}")
             {
-                throw new InvalidOperationException($"{contestant.Name} lost a record of its DHT.");
+                throw new InvalidOperationException($"{contestant.Name} lost a DHT record.");
             }
 
             gets.Add(got.GetProperty("ms").GetDouble());

@@ -4,7 +4,9 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Libp2p;
 
-/// <summary>Gossip of 256 B among processes in full mesh: latency at a low rate, the highest rate that is sustained, and what a message costs.</summary>
+/// <summary>
+/// Measures gossip of 256 B messages among processes in a full mesh: latency at a low rate, the maximum sustained rate, and CPU time per message.
+/// </summary>
 internal static class GossipScenario
 {
     private const string Topic = "bench";
@@ -17,9 +19,9 @@ internal static class GossipScenario
     private static readonly TimeSpan Drain = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>A step of a ramp.</summary>
-    /// <param name="Rate">Messages per second, of all publishers together.</param>
-    /// <param name="P99">The worst receiver's 99th percentile, in ms.</param>
+    /// <summary>One step of a rate ramp.</summary>
+    /// <param name="Rate">The total messages per second across all publishers.</param>
+    /// <param name="P99">The 99th percentile latency of the slowest receiver, in milliseconds.</param>
     private sealed record Step(int Rate, double P99);
 
     public static async Task<IReadOnlyList<Comparison>> PairAsync(Contestant ours, Contestant theirs, CancellationToken cancellationToken)
@@ -34,7 +36,7 @@ internal static class GossipScenario
             jsLatency.Add(await LatencyAsync(them, cancellationToken));
         }
 
-        // Of one publisher; and warm: a first, slow second belongs to nobody's figure.
+        // // Uses one publisher. Warm up first, so that a slow first second does not affect either result.
         await CpuAsync(us, cancellationToken);
         await CpuAsync(them, cancellationToken);
         var (ourCpu, jsCpu) = (await CpuAsync(us, cancellationToken), await CpuAsync(them, cancellationToken));
@@ -52,11 +54,11 @@ internal static class GossipScenario
                 Comparison.Median(jsLatency.Select(l => l.P50)),
                 0.5
             ),
-            new Comparison("the same, p99", "ms", Comparison.Median(ourLatency.Select(l => l.P99)), Comparison.Median(jsLatency.Select(l => l.P99))),
+            new Comparison("gossip, two processes, 256 B at 20/s, p99", "ms", Comparison.Median(ourLatency.Select(l => l.P99)), Comparison.Median(jsLatency.Select(l => l.P99))),
             new Comparison("gossip, two processes, CPU per message, publish + receive, at 1,000/s", "µs", ourCpu, jsCpu, 0.5),
-            new Comparison("gossip, two processes, highest sustained at a p99 no worse", "msg/s", ourBest.Rate, jsBest.Rate, 3, MoreIsBetter: true),
+            new Comparison("gossip, two processes, maximum sustained rate at equal or better p99", "msg/s", ourBest.Rate, jsBest.Rate, 3, MoreIsBetter: true),
             new Comparison("p99 at that rate", "ms", ourBest.P99, jsBest.P99, 1),
-            new Comparison("gossip, two processes, highest sustained", "msg/s", our[^1].Rate, jsBest.Rate, MoreIsBetter: true),
+            new Comparison("gossip, two processes, maximum sustained rate", "msg/s", our[^1].Rate, jsBest.Rate, MoreIsBetter: true),
         ];
     }
 
@@ -74,7 +76,7 @@ internal static class GossipScenario
 
         return
         [
-            new Comparison("gossip, five processes in full mesh, highest sustained", "msg/s", results[1].Rate, results[0].Rate, 3, MoreIsBetter: true),
+            new Comparison("gossip, five processes in a full mesh, maximum sustained rate", "msg/s", results[1].Rate, results[0].Rate, 3, MoreIsBetter: true),
             new Comparison("p99 at that rate", "ms", results[1].P99, results[0].P99),
         ];
     }
@@ -96,7 +98,7 @@ internal static class GossipScenario
         return (got.GetProperty("p50Ms").GetDouble(), got.GetProperty("p99Ms").GetDouble());
     }
 
-    /// <summary>Processor time of both per message, in µs, at a rate that both bear.</summary>
+    /// <summary>Returns the combined CPU time of both peers per message, in µs, at a rate that both implementations sustain.</summary>
     private static async Task<double> CpuAsync(PeerGroup pair, CancellationToken cancellationToken)
     {
         const int Messages = 3 * CpuRate;
@@ -108,8 +110,8 @@ internal static class GossipScenario
     }
 
     /// <summary>
-    /// Steps upward while they are sustained: publishers keep 95% of the rate for two seconds, everybody has at least 99.9%
-    /// of what was published a second later, and the p99 is at most 250 ms. A step gets a second try.
+    /// Increases the rate until a step is not sustained. A step is sustained if the publishers reach 95% of the rate for two seconds, every receiver has at
+    /// least 99.9% of the messages one second later, and the p99 is at most 250 ms. A failed step is retried once.
     /// </summary>
     private static async Task<IReadOnlyList<Step>> RampAsync(PeerGroup group, int[] rates, int publishers, CancellationToken cancellationToken)
     {
@@ -124,7 +126,7 @@ internal static class GossipScenario
             steps.Add(step);
         }
 
-        return steps.Count > 0 ? steps : throw new InvalidOperationException($"Not even {rates[0]} messages per second were sustained.");
+        return steps.Count > 0 ? steps : throw new InvalidOperationException($"The lowest rate, {rates[0]} messages per second, was not sustained.");
     }
 
     private static async Task<Step?> StepAsync(PeerGroup group, int rate, int publishers, CancellationToken cancellationToken)
@@ -146,7 +148,7 @@ internal static class GossipScenario
         var expected = (long)(each * (publishers == 1 ? 1 : publishers - 1) * ArrivedShare);
         var arrived = await Task.WhenAll(receivers.Select(ArriveAsync));
 
-        // What is still on its way would fall into the next step.
+        // // Messages still in flight would otherwise be counted in the next step.
         await QuietAsync();
         var p99 = 0.0;
         foreach (var peer in receivers)
@@ -206,7 +208,7 @@ internal static class GossipScenario
         {
             if (clock.Elapsed > Timeout)
             {
-                throw new TimeoutException($"Of {count} messages at a low rate not all arrived.");
+                throw new TimeoutException($"Timed out waiting for {count} messages that were published at a low rate.");
             }
 
             await Task.Delay(20, cancellationToken);

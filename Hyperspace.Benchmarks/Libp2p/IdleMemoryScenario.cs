@@ -4,7 +4,9 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Benchmarks.Libp2p;
 
-/// <summary>What an idle peer with 50 connections holds in memory. The 50 others live in this process, the same for both.</summary>
+/// <summary>
+/// Measures the memory of an idle peer with 50 connections. The 50 remote peers run in this process and are the same for both implementations.
+/// </summary>
 internal static class IdleMemoryScenario
 {
     private const int Connections = 50;
@@ -16,7 +18,7 @@ internal static class IdleMemoryScenario
         var both = await Task.WhenAll(MeasureAsync(ours, cancellationToken), MeasureAsync(theirs, cancellationToken));
         return
         [
-            new Comparison("resident memory, idle, no connection", "MiB", both[0].Before, both[1].Before),
+            new Comparison("resident memory, idle, no connections", "MiB", both[0].Before, both[1].Before),
             new Comparison("resident memory, idle, 50 connections", "MiB", both[0].After, both[1].After),
         ];
     }

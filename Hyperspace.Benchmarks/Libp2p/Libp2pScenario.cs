@@ -2,7 +2,7 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Libp2p;
 
-/// <summary>Ours beside js-libp2p 3, in one run on one machine.</summary>
+/// <summary>Compares Hyperspace's libp2p with js-libp2p 3 in one run on one machine.</summary>
 internal static class Libp2pScenario
 {
     private const int Line = 3;
@@ -16,13 +16,13 @@ internal static class Libp2pScenario
         ("memory", IdleMemoryScenario.RunAsync),
     ];
 
-    /// <summary>Names of the parts, in their order.</summary>
+    /// <summary>The names of the parts, in execution order.</summary>
     public static IEnumerable<string> PartNames => Parts.Select(p => p.Name);
 
-    /// <param name="only">Parts to run; none runs all.</param>
-    /// <param name="tell">Progress.</param>
-    /// <param name="cancellationToken">Gives up; every process ends.</param>
-    /// <exception cref="InvalidOperationException">js-libp2p cannot be installed here.</exception>
+    /// <param name="only">The parts to run, or an empty collection for all parts.</param>
+    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="cancellationToken">Cancels the benchmark and stops all of its processes.</param>
+    /// <exception cref="InvalidOperationException">js-libp2p cannot be installed on this machine.</exception>
     public static async Task<ComparisonReport> RunAsync(IReadOnlyCollection<string> only, Action<string> tell, CancellationToken cancellationToken)
     {
         if (await NpmFolder.InstallAsync($"libp2p-{Line}") is { } missing)

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Hyperspace.Benchmarks.Libp2p;
 
 /// <summary>
-/// Two processes: dials, round trips on an open stream, one stream's throughput. Rounds of ours and theirs alternate, so that noise meets
-/// both.
+/// Measures dials, round trips on an open stream, and single-stream throughput between two processes. Rounds alternate between the implementations, so that
+/// noise affects both equally.
 /// </summary>
 internal static class PairScenario
 {
@@ -30,12 +30,12 @@ internal static class PairScenario
         [
             new Comparison("dial → upgraded, p50", "ms", dial.Ours, dial.Js, 0.5),
             new Comparison("32 B round trip on an open stream, p50", "ms", trip.Ours, trip.Js, 0.6),
-            new Comparison("one stream, up, 128 MiB", "MiB/s", up.Ours, up.Js, 2, MoreIsBetter: true),
-            new Comparison("one stream, down, 128 MiB", "MiB/s", down.Ours, down.Js, 2, MoreIsBetter: true),
+            new Comparison("one stream, upload, 128 MiB", "MiB/s", up.Ours, up.Js, 2, MoreIsBetter: true),
+            new Comparison("one stream, download, 128 MiB", "MiB/s", down.Ours, down.Js, 2, MoreIsBetter: true),
         ];
     }
 
-    /// <summary>The medians of the rounds after the warm-up.</summary>
+    /// <summary>Measures both implementations alternately and returns the medians of the rounds after the warm-up.</summary>
     private static async Task<(double Ours, double Js)> AlternateAsync(
         PeerGroup us,
         PeerGroup them,

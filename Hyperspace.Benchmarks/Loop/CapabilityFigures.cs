@@ -16,7 +16,9 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Benchmarks.Loop;
 
-/// <summary>What a gossiped capability record costs the peer that receives it: every check of its signatures, the catalog and the search index.</summary>
+/// <summary>
+/// Measures the cost of receiving a gossiped capability record, including all signature checks and the updates to the catalog and search index.
+/// </summary>
 internal static class CapabilityFigures
 {
     private const int Warmup = 2000;
@@ -27,8 +29,8 @@ internal static class CapabilityFigures
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// Publishes records of as many authors to <paramref name="receiver"/>, then each author's next one, and reads the processor time that its process took
-    /// for either. The second is what a network sends all the time: each peer renews its record once a minute.
+    /// Publishes one record per author to <paramref name="receiver"/>, then a renewal of each record, and measures the receiver's CPU time for both phases.
+    /// Renewals are the steady-state load, because each peer renews its record once a minute.
     /// </summary>
     /// <exception cref="InvalidOperationException">A record did not arrive.</exception>
     public static async Task<IReadOnlyList<Figure>> ReceivedAsync(ChildPeer receiver, CancellationToken cancellationToken)
@@ -54,14 +56,14 @@ internal static class CapabilityFigures
                 var found = await receiver.Api.CallAsync("tool.discover", new JsonObject { ["query"] = NameOf(i) }, cancellationToken);
                 if (!found!.AsArray().Any(tool => tool!["name"]!.GetValue<string>() == NameOf(i)))
                 {
-                    throw new InvalidOperationException($"The record of {NameOf(i)} did not arrive.");
+                    throw new InvalidOperationException($"The capability record for {NameOf(i)} did not arrive.");
                 }
             }
 
             return
             [
-                new Figure("processor time of the receiver of a capability record, new author", (between - before).TotalMicroseconds / Records, "µs"),
-                new Figure("processor time of the receiver of a capability record, renewed", (after - between).TotalMicroseconds / Records, "µs"),
+                new Figure("receiver CPU time per capability record, new author", (between - before).TotalMicroseconds / Records, "µs"),
+                new Figure("receiver CPU time per capability record, renewal", (after - between).TotalMicroseconds / Records, "µs"),
             ];
         }
         finally
@@ -109,7 +111,7 @@ internal static class CapabilityFigures
         }
     }
 
-    /// <summary>The processor time of the peer once it has done what it was given.</summary>
+    /// <summary>Waits until the peer is idle, and returns its total CPU time.</summary>
     public static async Task<TimeSpan> QuietAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         using var process = Process.GetProcessById(peer.ProcessId);
@@ -135,7 +137,7 @@ internal static class CapabilityFigures
         {
             if (clock.Elapsed > Timeout)
             {
-                throw new TimeoutException("The peer did not receive the records in time.");
+                throw new TimeoutException("Timed out waiting for the peer to receive the records.");
             }
 
             await Task.Delay(Look, cancellationToken);

@@ -6,18 +6,18 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Loop;
 
-/// <summary>Gossip from one process to another, from the publisher's HTTP call to the subscriber's WebSocket.</summary>
+/// <summary>Measures gossip latency between two processes, from the publisher's HTTP call to the subscriber's WebSocket.</summary>
 internal static class GossipFigures
 {
     private const string P50 = "gossip between two processes, publish → receive, 256 B at 20/s, p50";
-    private const string P99 = "gossip between two processes, the same, p99";
+    private const string P99 = "gossip between two processes, publish → receive, 256 B at 20/s, p99";
     private const int Messages = 400;
     private const string Topic = "bench/gossip";
 
-    /// <summary>Between two messages of a pair.</summary>
+    /// <summary>The interval between messages for one pair of peers.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Subscribes to what the publisher will send.</summary>
+    /// <summary>Subscribes to the benchmark topic over the subscriber's WebSocket.</summary>
     public static async Task<GossipPair> SubscribeAsync(ChildPeer publisher, ChildPeer subscriber, CancellationToken cancellationToken)
     {
         var socket = new ClientWebSocket();
@@ -33,7 +33,7 @@ internal static class GossipFigures
         return new GossipPair(publisher, socket);
     }
 
-    /// <summary>The median and the 99th percentile of each pair.</summary>
+    /// <summary>Measures the median and 99th percentile latency of each pair.</summary>
     public static async Task<IReadOnlyList<IReadOnlyList<Figure>>> MeasureAsync(IReadOnlyList<GossipPair> pairs, CancellationToken cancellationToken) =>
         [
             .. (await InTurnsAsync([.. pairs.Select(pair => (Func<int, Task>)(i => pair.SendAsync(i, cancellationToken)))], cancellationToken)).Select(
@@ -41,10 +41,12 @@ internal static class GossipFigures
             ),
         ];
 
-    /// <summary>The latencies of each way to send. Several take turns message by message, so that what the machine does meanwhile meets all.</summary>
-    /// <param name="ways">Each sends the message of a number and waits for it.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <param name="messages">How many of each.</param>
+    /// <summary>
+    /// Measures the latencies of each sender. The senders alternate after every message, so that background load on the machine affects all of them equally.
+    /// </summary>
+    /// <param name="ways">The senders. Each sends the message with the given number and waits until it arrives.</param>
+    /// <param name="cancellationToken">Cancels the measurement.</param>
+    /// <param name="messages">The number of messages per sender.</param>
     public static async Task<IReadOnlyList<Latencies>> InTurnsAsync(
         IReadOnlyList<Func<int, Task>> ways,
         CancellationToken cancellationToken,
@@ -83,10 +85,10 @@ internal static class GossipFigures
         return Encoding.UTF8.GetString(message.ToArray());
     }
 
-    /// <summary>A publisher, and the WebSocket of a subscriber.</summary>
+    /// <summary>A publishing peer and the WebSocket of a subscribing peer.</summary>
     internal sealed class GossipPair(ChildPeer publisher, ClientWebSocket socket) : IDisposable
     {
-        /// <summary>Publishes one message and waits for it.</summary>
+        /// <summary>Publishes one message and waits until the subscriber receives it.</summary>
         public async Task SendAsync(int number, CancellationToken cancellationToken)
         {
             var data = new byte[256];

@@ -3,15 +3,15 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Loop;
 
-/// <summary>What a peer costs that nobody asks for anything, with one neighbour.</summary>
+/// <summary>Measures the CPU time and memory of an idle peer with one neighbor.</summary>
 internal static class IdleFigures
 {
     private static readonly TimeSpan AfterStart = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan AfterCalls = TimeSpan.FromMinutes(4);
 
-    /// <summary>After its start, and after calls; takes eight minutes.</summary>
-    /// <param name="program">The build's <c>hyperspace.dll</c>; null: this one.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Measures the peer after startup and again after a series of calls. Takes eight minutes.</summary>
+    /// <param name="program">The build's <c>hyperspace.dll</c>, or null for the current build.</param>
+    /// <param name="cancellationToken">Cancels the measurement.</param>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(string? program, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
@@ -31,7 +31,9 @@ internal static class IdleFigures
         }
     }
 
-    /// <summary>In its first minute the runtime still compiles what the start and the timers have called often.</summary>
+    /// <summary>
+    /// Measures the first and third minutes separately, because in the first minute the runtime is still recompiling code that startup and timers call often.
+    /// </summary>
     private static async Task<IReadOnlyList<Figure>> AfterStartAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         await Task.Delay(AfterStart, cancellationToken);
@@ -39,8 +41,8 @@ internal static class IdleFigures
         await MinuteAsync();
         return
         [
-            new Figure("processor time of an idle peer in its first minute", first, "ms"),
-            new Figure("processor time of an idle peer in its third minute", await MinuteAsync(), "ms"),
+            new Figure("CPU time of an idle peer in its first minute", first, "ms"),
+            new Figure("CPU time of an idle peer in its third minute", await MinuteAsync(), "ms"),
             .. memory,
         ];
 
@@ -52,7 +54,9 @@ internal static class IdleFigures
         }
     }
 
-    /// <summary>The working set; and on Linux the same without pages of program files, which the system can take back.</summary>
+    /// <summary>
+    /// Returns the working set. On Linux, also returns the working set without the pages of program files, which the operating system can reclaim.
+    /// </summary>
     public static IEnumerable<Figure> Memory(ChildPeer peer, string of)
     {
         yield return new Figure($"working set of {of}", LoopScenario.WorkingSetMiB(peer), "MiB");
@@ -62,7 +66,7 @@ internal static class IdleFigures
                 .Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
                 .Where(words => words is ["RssAnon:" or "RssShmem:", _, "kB"])
                 .Sum(words => long.Parse(words[1], CultureInfo.InvariantCulture));
-            yield return new Figure($"working set of {of}, without program files", own / 1024.0, "MiB");
+            yield return new Figure($"working set of {of}, excluding program files", own / 1024.0, "MiB");
         }
     }
 }

@@ -4,16 +4,16 @@ using System.Text.Json;
 
 namespace Hyperspace.Benchmarks.Loop;
 
-/// <summary>One measured figure, and the same figure of other software in the same run, if there is any.</summary>
-/// <param name="Name">What was measured.</param>
-/// <param name="Value">Ours.</param>
-/// <param name="Unit">In what.</param>
-/// <param name="Peer">The other software's value.</param>
-/// <param name="PeerName">Its name.</param>
-/// <param name="AtMost">What ours may be at most, in the unit.</param>
-/// <param name="RatioAtLeast">What ours over theirs must be at least.</param>
-/// <param name="RatioAtMost">What ours over theirs may be at most.</param>
-/// <param name="AtLeast">What ours must be at least, in the unit.</param>
+/// <summary>One measured value, with an optional baseline value from other software in the same run and an optional target.</summary>
+/// <param name="Name">The name of the measurement.</param>
+/// <param name="Value">The value for Hyperspace.</param>
+/// <param name="Unit">The unit of the value.</param>
+/// <param name="Peer">The baseline value, or null if there is no baseline.</param>
+/// <param name="PeerName">The name of the baseline.</param>
+/// <param name="AtMost">The maximum value that meets the target, in the same unit.</param>
+/// <param name="RatioAtLeast">The minimum ratio of the value to the baseline that meets the target.</param>
+/// <param name="RatioAtMost">The maximum ratio of the value to the baseline that meets the target.</param>
+/// <param name="AtLeast">The minimum value that meets the target, in the same unit.</param>
 internal sealed record Figure(
     string Name,
     double Value,
@@ -26,10 +26,10 @@ internal sealed record Figure(
     double? AtLeast = null
 )
 {
-    /// <summary>Ours over theirs.</summary>
+    /// <summary>The ratio of the value to the baseline, or null if there is no positive baseline.</summary>
     public double? Ratio => Peer is > 0 ? Value / Peer : null;
 
-    /// <summary>Whether it is as it must be; null where nothing is asked, or there is nothing beside it. What is no number is not as it must be.</summary>
+    /// <summary>Whether the target is met, or null if there is no target or a ratio target has no baseline. NaN never meets a target.</summary>
     public bool? Met =>
         AtMost is { } most ? Value <= most
         : AtLeast is { } lowest ? Value >= lowest
@@ -38,7 +38,7 @@ internal sealed record Figure(
         : RatioAtMost is { } limit ? Value <= limit * peer
         : null;
 
-    /// <summary>What is asked.</summary>
+    /// <summary>The target as display text, or an empty string if there is no target.</summary>
     public string Bar =>
         AtMost is { } most ? $"≤ {LoopReport.Number(most)} {Unit}"
         : AtLeast is { } lowest ? $"≥ {LoopReport.Number(lowest)} {Unit}"
@@ -47,7 +47,7 @@ internal sealed record Figure(
         : "";
 }
 
-/// <summary>All figures of a run.</summary>
+/// <summary>All figures from one benchmark run.</summary>
 internal sealed record LoopReport(IReadOnlyList<Figure> Figures)
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);
@@ -60,7 +60,7 @@ internal sealed record LoopReport(IReadOnlyList<Figure> Figures)
         var text = new StringBuilder(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Machine()}\n\n| figure | Hyperspace | beside it | ratio |{(bars ? " bar | |" : "")}\n|---|---|---|---|{(bars ? "---|---|" : "")}\n"
+                $"{Machine()}\n\n| figure | Hyperspace | baseline | ratio |{(bars ? " target | |" : "")}\n|---|---|---|---|{(bars ? "---|---|" : "")}\n"
             )
         );
         foreach (var figure in Figures)
@@ -77,11 +77,11 @@ internal sealed record LoopReport(IReadOnlyList<Figure> Figures)
         return text.ToString();
     }
 
-    /// <summary>What it was measured on.</summary>
+    /// <summary>Returns a description of the machine that runs the benchmark.</summary>
     public static string Machine() =>
         $"{Environment.ProcessorCount} cores, {System.Runtime.InteropServices.RuntimeInformation.OSDescription}, .NET {Environment.Version}";
 
-    /// <summary>A figure with three digits or so; a count as it is.</summary>
+    /// <summary>Formats a value with about three significant digits. Integers are formatted without decimals.</summary>
     public static string Number(double value) =>
         value.ToString(
             value >= 100 || double.IsInteger(value) ? "#,0"
@@ -91,7 +91,7 @@ internal sealed record LoopReport(IReadOnlyList<Figure> Figures)
         );
 }
 
-/// <summary>Latencies of one operation.</summary>
+/// <summary>The measured latencies of one operation.</summary>
 internal sealed class Latencies
 {
     private readonly List<double> _milliseconds = [];

@@ -4,13 +4,13 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Loop;
 
-/// <summary>Two real peer processes on loopback, driven through their local APIs as an agent would.</summary>
+/// <summary>Benchmarks two real peer processes on loopback through their local APIs, as an agent would use them.</summary>
 internal static class LoopScenario
 {
-    /// <summary>The part that two builds can be measured in together, message by message.</summary>
+    /// <summary>The name of the gossip part, in which two builds can be measured together by alternating messages.</summary>
     public const string Gossip = "gossip";
 
-    /// <summary>The part that is nearly all waiting, which two builds can do at the same time.</summary>
+    /// <summary>The name of the idle part, which mostly waits and can therefore run for two builds concurrently.</summary>
     public const string Idle = "idle";
 
     private const int Warmup = 200;
@@ -18,7 +18,7 @@ internal static class LoopScenario
     private const int PaidAtOnce = 64;
     private const int PaidOfEach = 100;
 
-    /// <summary>What can be measured alone; start-up always is.</summary>
+    /// <summary>The names of the parts that can be measured individually. Startup time is always measured.</summary>
     public static readonly IReadOnlyList<string> PartNames = [Idle, "calls", "sessions", Gossip, "capabilities"];
 
     public static async Task<LoopReport> RunAsync(TimeSpan duration, Action<string> tell, CancellationToken cancellationToken)
@@ -30,12 +30,12 @@ internal static class LoopScenario
         return new LoopReport([.. figures, .. idle, SignatureFigures.Envelope(duration)]);
     }
 
-    /// <summary>The figures of one build's peers, but for <see cref="IdleFigures"/>.</summary>
-    /// <param name="program">The build's <c>hyperspace.dll</c>; null: this one.</param>
-    /// <param name="parts">Some of <see cref="PartNames"/>; none: all.</param>
-    /// <param name="duration">How long each throughput is measured.</param>
-    /// <param name="tell">Told what is being measured.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Measures the peers of one build, excluding <see cref="IdleFigures"/>.</summary>
+    /// <param name="program">The build's <c>hyperspace.dll</c>, or null for the current build.</param>
+    /// <param name="parts">A subset of <see cref="PartNames"/>, or an empty collection for all parts.</param>
+    /// <param name="duration">The duration of each throughput measurement.</param>
+    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="cancellationToken">Cancels the measurement.</param>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(
         string? program,
         IReadOnlyCollection<string> parts,
@@ -67,9 +67,9 @@ internal static class LoopScenario
                 new ChildPeerOptions("caller", Path.Combine(directory.FullName, "caller"), provider.Listen) { Program = program },
                 cancellationToken
             );
-            figures.Add(new Figure("start to ready, new data directory", (provider.StartUp + caller.StartUp).TotalMilliseconds / 2, "ms"));
+            figures.Add(new Figure("startup time, new data directory", (provider.StartUp + caller.StartUp).TotalMilliseconds / 2, "ms"));
 
-            // Before what is measured by the clock: the faster build would have done, and kept, more by then.
+            // // Measure memory before the time-limited parts. A faster build does more work in them and would retain more data.
             if (Has("calls"))
             {
                 figures.AddRange(await CallsAsync(provider, caller, directory, cancellationToken));
@@ -79,10 +79,10 @@ internal static class LoopScenario
             if (Has("sessions"))
             {
                 var (alone, _) = await SessionsPerSecondAsync(caller, 1, duration, cancellationToken);
-                figures.Add(new Figure("session begin + end, one at a time", alone, "/s"));
+                figures.Add(new Figure("session begin + end, sequential", alone, "/s"));
                 var (perSecond, processorMs) = await SessionsPerSecondAsync(caller, 16, duration, cancellationToken);
-                figures.Add(new Figure("session begin + end, 16 at once", perSecond, "/s"));
-                figures.Add(new Figure("the peer's processor time for one of these", processorMs, "ms"));
+                figures.Add(new Figure("session begin + end, 16 concurrent", perSecond, "/s"));
+                figures.Add(new Figure("peer CPU time per session, 16 concurrent", processorMs, "ms"));
             }
 
             if (Has(Gossip))
@@ -104,7 +104,7 @@ internal static class LoopScenario
         }
     }
 
-    /// <summary>10,000 calls: free ones at either peer, and paid ones.</summary>
+    /// <summary>Measures 10,000 calls, consisting of free local calls, free remote calls and paid calls.</summary>
     public static async Task<IReadOnlyList<Figure>> CallsAsync(
         ChildPeer provider,
         ChildPeer caller,
@@ -214,7 +214,7 @@ internal static class LoopScenario
             }
         }
 
-        throw new TimeoutException($"{toolId} was not found within 20 s.");
+        throw new TimeoutException($"{toolId} was not discovered within 20 s.");
     }
 
     public static async Task<IReadOnlyList<Figure>> InvokeAsync(ChildPeer peer, string name, string toolId, CancellationToken cancellationToken)
@@ -256,7 +256,7 @@ internal static class LoopScenario
         }
     }
 
-    /// <summary>Each caller has a session of its own; their vouchers are of one channel.</summary>
+    /// <summary>Measures the throughput of concurrent paid calls. Each caller has its own session, and all vouchers belong to one channel.</summary>
     public static async Task<Figure> PaidPerSecondAsync(ChildPeer peer, string toolId, int ofEach, CancellationToken cancellationToken)
     {
         var sessions = await Task.WhenAll(Enumerable.Range(0, PaidAtOnce).Select(_ => BeginAsync(peer, cancellationToken)));
@@ -270,6 +270,6 @@ internal static class LoopScenario
                 }
             })
         );
-        return new Figure($"paid calls inside sessions, {PaidAtOnce} at once", PaidAtOnce * ofEach / clock.Elapsed.TotalSeconds, "/s");
+        return new Figure($"paid calls in sessions, {PaidAtOnce} concurrent", PaidAtOnce * ofEach / clock.Elapsed.TotalSeconds, "/s");
     }
 }

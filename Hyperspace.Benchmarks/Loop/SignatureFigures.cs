@@ -4,21 +4,21 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Benchmarks.Loop;
 
-/// <summary>What a verification costs, called over and over.</summary>
+/// <summary>Measures the cost of signature verification in a tight loop.</summary>
 internal static class SignatureFigures
 {
     private const int Warmup = 500;
 
-    /// <summary>The envelope that everything stored or relayed is in.</summary>
+    /// <summary>Measures the verification of a signed envelope, which wraps every stored or relayed record.</summary>
     public static Figure Envelope(TimeSpan duration)
     {
         using var keys = KeyPair.Generate();
         var now = DateTimeOffset.UtcNow;
         var envelope = SignedEnvelope.Seal(keys, "bench", new byte[1024], new HybridTime((ulong)now.ToUnixTimeMilliseconds(), 0)).Bytes;
-        return new Figure("envelope of 1 KiB, verify", Microseconds(duration, () => SignedEnvelope.Open(envelope, now, out _) is not null), "µs");
+        return new Figure("verify a 1 KiB envelope", Microseconds(duration, () => SignedEnvelope.Open(envelope, now, out _) is not null), "µs");
     }
 
-    /// <summary>Microseconds that one verification takes; it must succeed.</summary>
+    /// <summary>Returns the mean time per verification, in microseconds. Every verification must succeed.</summary>
     public static double Microseconds(TimeSpan duration, Func<bool> verify)
     {
         for (var i = 0; i < Warmup; i++)
@@ -39,7 +39,7 @@ internal static class SignatureFigures
         {
             if (!verify())
             {
-                throw new InvalidOperationException("A good signature was refused.");
+                throw new InvalidOperationException("A valid signature was rejected.");
             }
         }
     }

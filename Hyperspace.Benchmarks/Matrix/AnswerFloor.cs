@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Benchmarks.Matrix;
 
-/// <summary>What <c>minScore</c> costs <c>tool.discover</c>, and what it keeps out of an answer.</summary>
+/// <summary>Measures how much ranking quality <c>tool.discover</c> loses to <c>minScore</c>, and how many results the threshold filters out.</summary>
 internal sealed class AnswerFloor(ToolQueries data, QuerySplit split, string provider)
 {
     private const int Few = 15;
@@ -26,7 +26,7 @@ internal sealed class AnswerFloor(ToolQueries data, QuerySplit split, string pro
         )),
     ];
 
-    /// <summary>nDCG@10 of the answers over all tools, and how many tools they have.</summary>
+    /// <summary>Returns the nDCG@10 of discovery over all tools, and the mean number of tools per result.</summary>
     public (double Gain, double Answers) Evaluate(MatrixRanker ranker, Mixture mixture)
     {
         var (gain, answers) = (0.0, 0);
@@ -41,7 +41,7 @@ internal sealed class AnswerFloor(ToolQueries data, QuerySplit split, string pro
         return (gain / split.HeldOut.Length, answers / (double)split.HeldOut.Length);
     }
 
-    /// <summary>A peer that knows few tools, by words alone: how often the right one is found, and how many others are.</summary>
+    /// <summary>Measures lexical discovery on a peer with few tools: how often the correct tool is found, and how many other tools are returned.</summary>
     public IEnumerable<Figure> OfFewTools(int seed)
     {
         foreach (var floor in Floors)
@@ -61,8 +61,8 @@ internal sealed class AnswerFloor(ToolQueries data, QuerySplit split, string pro
             }
 
             var name = string.Create(CultureInfo.InvariantCulture, $"tool.discover over {Few} tools, minScore {floor}");
-            yield return new Figure($"{name}: right tool found", right / (double)split.HeldOut.Length, "");
-            yield return new Figure($"{name}: others with it", others / (double)split.HeldOut.Length, "");
+            yield return new Figure($"{name}: correct tool found", right / (double)split.HeldOut.Length, "");
+            yield return new Figure($"{name}: other tools returned", others / (double)split.HeldOut.Length, "");
         }
     }
 }

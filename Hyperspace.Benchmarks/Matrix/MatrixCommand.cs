@@ -4,19 +4,19 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Matrix;
 
-/// <summary><c>matrix --data DIR</c>: how well and how fast the matrix searches.</summary>
+/// <summary>The <c>matrix --data DIR</c> command, which measures the quality and latency of matrix search.</summary>
 internal static class MatrixCommand
 {
     private static readonly int[] Votes = [0, 1000, 5000];
 
     public static Command Create(Option<bool> json)
     {
-        var data = new Option<DirectoryInfo>("--data") { Description = "Folder with plugin_des.json and queries.csv of ToolE.", Required = true };
-        var seed = new Option<int>("--seed") { Description = "Splits and shuffles.", DefaultValueFactory = _ => 1 };
+        var data = new Option<DirectoryInfo>("--data") { Description = "The folder that contains plugin_des.json and queries.csv from ToolE.", Required = true };
+        var seed = new Option<int>("--seed") { Description = "The random seed for splitting and shuffling the data.", DefaultValueFactory = _ => 1 };
         var command = new Command(
             "matrix",
-            "How well each ranker of the matrix and their fusion rank ToolE's tools after votes, and how long a search takes over 10,000 and "
-                + "100,000 capabilities; each figure with its bar."
+            "Measure how well each matrix ranker and their fusion rank the ToolE tools after votes, and the search latency over 10,000 and 100,000 "
+                + "capabilities. Show each result with its target."
         )
         {
             data,

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Matrix;
 namespace Hyperspace.Benchmarks.Matrix;
 
 /// <summary>
-/// How well the rankers of the matrix and their fusion rank ToolE's tools: nDCG@10 and recall@5 on held-out queries, after so
-/// many votes for the right tool, each validated before it is learnt.
+/// Measures how well the matrix rankers and their fusion rank the ToolE tools. It reports nDCG@10 and recall@5 on held-out queries after a given number of
+/// votes for the correct tool. Each vote is used for validation before it is learned.
 /// </summary>
 internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         ("fusion", (scores, mixture) => scores.Mixed(mixture)),
     ];
 
-    /// <summary>The figures after each number of votes, which must ascend.</summary>
+    /// <summary>Returns the figures after each vote count. The counts must be in ascending order.</summary>
     public IReadOnlyList<Figure> Measure(IReadOnlyList<int> votes)
     {
         var index = new CapabilityIndex(_store);
@@ -83,9 +83,9 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         }
 
         yield return new Figure($"{votes} votes, tool.discover: nDCG@10", discovered, "");
-        yield return new Figure($"{votes} votes, tool.discover: tools in an answer, of {data.Tools.Count}", answers, "");
+        yield return new Figure($"{votes} votes, tool.discover: tools per result, out of {data.Tools.Count}", answers, "");
         yield return new Figure(
-            $"{votes} votes: fusion − tool.discover, which leaves out what is below minScore, nDCG@10",
+            $"{votes} votes: fusion − tool.discover (which drops results below minScore), nDCG@10",
             (gains[^1] / _split.HeldOut.Length) - discovered,
             "",
             AtMost: 0.02
@@ -98,7 +98,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         );
     }
 
-    /// <summary>The naive fusion that throttles what was learnt: 1 / (60 + rank), summed over the rankers.</summary>
+    /// <summary>Computes naive reciprocal rank fusion, the sum of 1 / (60 + rank) over the rankers. This fusion dampens the learned signal.</summary>
     private static List<Scored> ReciprocalRanks(IReadOnlyList<RankerScores> candidates)
     {
         var sums = candidates.ToDictionary(c => c.Capability, _ => 0.0, StringComparer.Ordinal);

@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Matrix;
 namespace Hyperspace.Benchmarks.Matrix;
 
 /// <summary>
-/// How long a search takes over so many capabilities, in the real file with the real index, while outcomes of many authors are learnt.
-/// The capabilities are made of ToolE's: names and sentences of several tools, mixed.
+/// Measures search latency over a given number of capabilities, using the real database file and index and outcomes from many authors. The capabilities are
+/// synthesized by mixing the names and descriptions of ToolE tools.
 /// </summary>
 internal static class SearchLatency
 {
@@ -70,7 +70,7 @@ internal static class SearchLatency
             [
                 new Figure($"{name}, p50", latencies.Percentile(0.5), "ms"),
                 new Figure($"{name}, p99", latencies.Percentile(0.99), "ms", AtMost: mostMs),
-                new Figure($"taking one of {capabilities.ToString("#,0", CultureInfo.InvariantCulture)} capabilities in, mean", perPut, "ms"),
+                new Figure($"index one of {capabilities.ToString("#,0", CultureInfo.InvariantCulture)} capabilities, mean", perPut, "ms"),
             ];
         }
         finally

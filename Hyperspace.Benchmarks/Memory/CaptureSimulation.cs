@@ -7,7 +7,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Benchmarks.Memory;
 
-/// <summary>How many made-up identities it takes to be all holders of a chosen vnode, and what the rules of membership change.</summary>
+/// <summary>Measures how many Sybil identities are needed to hold all replicas of a chosen vnode, with and without the membership rules.</summary>
 internal static class CaptureSimulation
 {
     private const int Honest = 100;
@@ -28,7 +28,7 @@ internal static class CaptureSimulation
             return Enumerable.Range(0, MemoryLimits.Vnodes).Count(vnode => ring.LineOf(vnode).Take(MemoryLimits.Copies).All(keys.Contains));
         }
 
-        // The fewest that hold half of all vnodes alone: so many does it take for any one of them, on the median.
+        // // Find the fewest identities that capture half of all vnodes. This is the median number needed to capture any one vnode.
         var (few, many) = (0, Most);
         while (many - few > 1)
         {
@@ -41,16 +41,16 @@ internal static class CaptureSimulation
         var unit = $"of {MemoryLimits.Vnodes}";
         return
         [
-            new Figure($"made-up identities that hold a chosen vnode alone among {Honest} peers, without the rules", many, "", 300, "expected"),
-            new Figure($"vnodes that {Most} hold alone, all of them new", Captured(crowd, proven), unit, AtMost: 0),
+            new Figure($"Sybil identities needed to capture a chosen vnode among {Honest} peers, without the membership rules", many, "", 300, "expected"),
+            new Figure($"vnodes captured by {Most} new identities", Captured(crowd, proven), unit, AtMost: 0),
             new Figure(
-                "the same, mostly online for a day, in one address range",
+                "vnodes captured, identities mostly online for a day, in one address range",
                 Captured(crowd.Select(m => m with { Range = "one" }), patient),
                 unit,
                 AtMost: 0
             ),
-            new Figure("the same, without a public address", Captured(crowd.Select(m => m with { Range = null }), patient), unit, AtMost: 0),
-            new Figure("the same, each in an address range of its own", Captured(crowd, patient), unit),
+            new Figure("vnodes captured, identities mostly online for a day, without a public address", Captured(crowd.Select(m => m with { Range = null }), patient), unit, AtMost: 0),
+            new Figure("vnodes captured, identities mostly online for a day, each in its own address range", Captured(crowd, patient), unit),
         ];
     }
 

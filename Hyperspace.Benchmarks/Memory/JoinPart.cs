@@ -3,7 +3,7 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Memory;
 
-/// <summary>What a peer fetches that joins six others, beside its share.</summary>
+/// <summary>Measures how many notes a peer fetches when it joins six other peers, compared with its fair share.</summary>
 internal static class JoinPart
 {
     private const int Peers = 6;
@@ -19,7 +19,7 @@ internal static class JoinPart
             new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellationToken },
             async (i, token) => await MemoryPeers.StoreAsync(peers[i % Peers], $"Note {i} of the day.", $"s{i}", token)
         );
-        tell("a seventh joins");
+        tell("a seventh peer joins");
         var joining = Stopwatch.StartNew();
         var joined = await peers.JoinAsync(cancellationToken);
         var ideal = (double)Copies * Notes / (Peers + 1);
@@ -34,8 +34,8 @@ internal static class JoinPart
 
         return
         [
-            new Figure("notes that a seventh peer fetches", held, "", ideal, "its share"),
-            new Figure("until it has them", (joining.Elapsed - (since.Elapsed - last)).TotalSeconds, "s"),
+            new Figure("notes fetched by a seventh peer", held, "", ideal, "fair share"),
+            new Figure("time to fetch the notes", (joining.Elapsed - (since.Elapsed - last)).TotalSeconds, "s"),
         ];
     }
 }

@@ -5,8 +5,8 @@ using Hyperspace.Host.Cli.Demo;
 namespace Hyperspace.Benchmarks.Memory;
 
 /// <summary>
-/// Kills peers right after notes were acknowledged (SIGKILL), and looks for every one of them from those that are left, while the others stay down. A note
-/// that is acknowledged is on three disks: its author's and two others'. Any one peer may be lost, and any two.
+/// Tests durability by killing peers (SIGKILL) right after notes are acknowledged, and searching for every note from the surviving peers while the killed peers
+/// stay down. An acknowledged note is on three disks: its author's and those of two other peers. It must survive the loss of any one or two peers.
 /// </summary>
 internal static class KillPart
 {
@@ -21,8 +21,8 @@ internal static class KillPart
         return
         [
             new Figure($"acknowledged notes not found, one of {Peers} peers killed, {rounds} rounds", one.Missing, $"of {one.Notes}", AtMost: 0),
-            new Figure($"the same, two killed, {Math.Max(1, rounds / 3)} rounds", two.Missing, $"of {two.Notes}"),
-            new Figure("of all these, not found within a minute either", one.Lost + two.Lost, "", AtMost: 0),
+            new Figure($"acknowledged notes not found, two of {Peers} peers killed, {Math.Max(1, rounds / 3)} rounds", two.Missing, $"of {two.Notes}"),
+            new Figure("acknowledged notes still not found after one minute", one.Lost + two.Lost, "", AtMost: 0),
         ];
     }
 
@@ -37,7 +37,7 @@ internal static class KillPart
         var (notes, missing, lost) = (0, 0, 0);
         for (var round = 0; round < rounds; round++)
         {
-            // Every peer is killed in turn, and each is the author in turn.
+            // // Rotate both the killed peers and the author through all peers.
             var victims = Enumerable.Range(0, killed).Select(i => (round + (i * (1 + (round / Peers % (Peers - 1))))) % Peers).Distinct().ToList();
             var author = peers[round / Peers % Peers];
             var stored = await Task.WhenAll(
@@ -75,7 +75,7 @@ internal static class KillPart
         return (notes, missing, lost);
     }
 
-    /// <summary>Whoever has the note brings it to other holders.</summary>
+    /// <summary>Retries the search for up to a minute, while a peer that has the note replicates it to the other replicas.</summary>
     private static async Task<bool> FindsLaterAsync(ChildPeer reader, (string Word, string Id) note, CancellationToken cancellationToken)
     {
         for (var since = Stopwatch.StartNew(); since.Elapsed < TimeSpan.FromMinutes(1); )

@@ -5,14 +5,17 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Benchmarks.Memory;
 
-/// <summary>How long a question to all peers takes, beside the same question to a plain SQLite FTS5 file with all notes; and how fast notes are kept.</summary>
+/// <summary>
+/// Measures the latency of a query to all peers, compared with the same query on a plain SQLite FTS5 database that contains all notes. Also measures the
+/// throughput of storing notes.
+/// </summary>
 internal static class LatencyPart
 {
     private const int Peers = 6;
     private const int Questions = 300;
     private const int NotesPerSession = 50;
 
-    // Through the API; the others are there when the peers start.
+    // // The number of notes stored through the API. The other notes are written before the peers start.
     private const int Stored = 10_000;
     private const int Vocabulary = 20_000;
     private const int Stopwords = 60;
@@ -26,11 +29,11 @@ internal static class LatencyPart
         var wereKept = keep is not null && Directory.Exists(Path.Combine(keep.FullName, "peer0"));
         await using var peers = await MemoryPeers.StartAsync(Peers, directories => StoredNotes.WriteAsync(directories, sessions), keep, cancellationToken);
         await peers.SettledAsync(cancellationToken, notes * MemoryLimits.Copies);
-        tell($"{notes:N0} notes are there");
+        tell($"{notes:N0} notes loaded");
         var storesPerSecond = wereKept ? (double?)null : await StoreAsync(peers, texts[notes..], cancellationToken);
         using var file = Index(texts);
         var (ours, theirs) = (new List<double>(), new List<double>());
-        // Until the code is compiled for good, and the holders have compared what came in.
+        // // Warm up until the code is fully optimized and the replicas have synchronized the new notes.
         for (var warm = Stopwatch.StartNew(); warm.Elapsed < WarmUp; )
         {
             await MemoryPeers.RecallAsync(peers[random.Next(Peers)], Text(random, 6), 10, cancellationToken);
@@ -54,14 +57,14 @@ internal static class LatencyPart
         return
         [
             new Figure($"memory.recall over {Peers} peers with {notes / 2:N0} notes each, p50", ours[Questions / 2], "ms", AtMost: 10),
-            new Figure("the same, beside a file", ours[Questions / 2], "ms", theirs[Questions / 2], "SQLite FTS5", RatioAtMost: 15),
-            new Figure("the same, p99", ours[Questions * 99 / 100], "ms", theirs[Questions * 99 / 100], "SQLite FTS5"),
-            new Figure("the same, processor time of all peers", processorTime, "ms"),
-            .. storesPerSecond is { } stores ? [new Figure("memory.store, 64 at once", stores, "/s")] : Array.Empty<Figure>(),
+            new Figure("memory.recall compared with one database, p50", ours[Questions / 2], "ms", theirs[Questions / 2], "SQLite FTS5", RatioAtMost: 15),
+            new Figure("memory.recall compared with one database, p99", ours[Questions * 99 / 100], "ms", theirs[Questions * 99 / 100], "SQLite FTS5"),
+            new Figure("memory.recall, CPU time of all peers per query", processorTime, "ms"),
+            .. storesPerSecond is { } stores ? [new Figure("memory.store, 64 concurrent", stores, "/s")] : Array.Empty<Figure>(),
         ];
     }
 
-    /// <summary>Stores notes through the API. Returns how many a second.</summary>
+    /// <summary>Stores notes through the API and returns the number stored per second.</summary>
     private static async Task<double> StoreAsync(MemoryPeers peers, IReadOnlyList<string> texts, CancellationToken cancellationToken)
     {
         var watch = Stopwatch.StartNew();
@@ -88,7 +91,7 @@ internal static class LatencyPart
             })
         );
 
-    // Words as common as in a language: the n-th has a share of 1/n. Without the first ones, which are stopwords.
+    // // Word frequencies follow Zipf's law, as in natural language: the n-th word has a share of 1/n. The most frequent words are skipped as stop words.
     private static string Text(Random random, int words) =>
         string.Join(
             ' ',

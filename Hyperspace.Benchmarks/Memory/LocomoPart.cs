@@ -9,8 +9,9 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Benchmarks.Memory;
 
 /// <summary>
-/// LoCoMo: ten long conversations, and questions whose evidence is known. Each turn is a note of <c>{sessionId, content}</c>, with the caption of its
-/// photo if there is one. Measured is the share of a question's evidence among the first notes; one index in this process is beside it.
+/// Measures recall on LoCoMo, a data set of ten long conversations and questions with known evidence. Each turn becomes a note of <c>{sessionId, content}</c>
+/// that includes the caption of its photo, if any. The metric is the fraction of a question's evidence among the top results. The baseline is a single
+/// in-process index.
 /// </summary>
 internal static partial class LocomoPart
 {
@@ -18,14 +19,14 @@ internal static partial class LocomoPart
     private const int MaxTries = 10;
     private static readonly int[] Places = [1, 5, 10, 25];
 
-    // An answer that took so long did not wait for the model any longer.
+    // // A response that took this long has timed out waiting for the embedding model.
     private static readonly TimeSpan Late = NoteReader.Patience * 0.9;
 
-    /// <summary>Measures.</summary>
-    /// <param name="data">The conversations.</param>
-    /// <param name="embedder">The peers' model; null: none.</param>
-    /// <param name="tell">Receives lines about the progress.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Runs the benchmark on every conversation in the folder.</summary>
+    /// <param name="data">The folder that contains the conversations.</param>
+    /// <param name="embedder">The peers' embedding model, or null to use no model.</param>
+    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="cancellationToken">Cancels the benchmark.</param>
     public static async Task<IReadOnlyList<Figure>> RunAsync(DirectoryInfo data, string? embedder, Action<string> tell, CancellationToken cancellationToken)
     {
         var (network, single, questions, late) = (new double[Places.Length], new double[Places.Length], 0, 0);
@@ -83,8 +84,8 @@ internal static partial class LocomoPart
             }
 
             tell(
-                $"so far R@5 {network[1] / questions:0.000}, R@10 {network[2] / questions:0.000}; "
-                    + $"one index {single[1] / questions:0.000}, {single[2] / questions:0.000}"
+                $"so far R@5 {network[1] / questions:0.000}, R@10 {network[2] / questions:0.000}; single index {single[1] / questions:0.000}, "
+                    + $"{single[2] / questions:0.000}"
             );
         }
 
@@ -94,11 +95,11 @@ internal static partial class LocomoPart
             .. Places.Select(
                 (place, i) =>
                     new Figure(
-                        $"LoCoMo, {questions} questions{(embedder is null ? "" : ", with a model")}: evidence among the first {place}",
+                        $"LoCoMo, {questions} questions{(embedder is null ? "" : ", with a model")}: evidence in the top {place}",
                         Math.Round(network[i] / questions, 3),
                         "",
                         Math.Round(single[i] / questions, 3),
-                        "one index, by words",
+                        "single lexical index",
                         AtLeast: bars[i]
                     )
             ),
@@ -106,12 +107,12 @@ internal static partial class LocomoPart
         figures.Add(
             embedder is null
                 ? new Figure(
-                    "the same, most difference to one index",
+                    "LoCoMo, maximum difference from a single index",
                     Math.Round(Places.Select((_, i) => Math.Abs(network[i] - single[i]) / questions).Max(), 4),
                     "",
                     AtMost: 0.01
                 )
-                : new Figure("questions that were answered before the model had read all", late, "")
+                : new Figure("questions answered before the model had processed all notes", late, "")
         );
         return figures;
     }

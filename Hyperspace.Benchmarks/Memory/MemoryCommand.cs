@@ -3,29 +3,31 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Memory;
 
-/// <summary><c>memory</c>: how well and how fast notes are found over six real peers, and what is left when some of them die.</summary>
+/// <summary>
+/// The <c>memory</c> command, which measures the recall quality and latency of notes across six real peers, and their durability when peers are killed.
+/// </summary>
 internal static class MemoryCommand
 {
     private static readonly string[] Parts = ["locomo", "latency", "kill", "join", "sim"];
 
     public static Command Create(Option<bool> json)
     {
-        var data = new Option<DirectoryInfo>("--data") { Description = "Folder with the conversations of LoCoMo, one JSON file each; needed by locomo." };
-        var embedder = new Option<string?>("--embedder") { Description = "A model for the peers of locomo, as hyperspace start takes it: onnx=FOLDER." };
+        var data = new Option<DirectoryInfo>("--data") { Description = "The folder that contains the LoCoMo conversations, one JSON file each. Required for the locomo part." };
+        var embedder = new Option<string?>("--embedder") { Description = "The embedding model for the locomo part, in the format that hyperspace start accepts: onnx=FOLDER." };
         var only = new Option<string[]>("--only")
         {
-            Description = $"Parts to run: {string.Join(", ", Parts)}; may be repeated (default all that have their data).",
+            Description = $"The parts to run: {string.Join(", ", Parts)}. Can be repeated (default: all parts whose data is available).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong(Parts);
-        var notes = new Option<int>("--notes") { Description = "Notes of latency, each on three of six peers.", DefaultValueFactory = _ => 200_000 };
+        var notes = new Option<int>("--notes") { Description = "The number of notes for the latency part. Each is replicated to three of six peers.", DefaultValueFactory = _ => 200_000 };
         var keep = new Option<DirectoryInfo>("--keep")
         {
-            Description = "Folder where latency keeps its peers' data. If they are there, the notes are not written anew, and only questions are measured.",
+            Description = "The folder in which the latency part stores its peers' data. If the data already exists, it is reused and only queries are measured.",
         };
-        var rounds = new Option<int>("--rounds") { Description = "Rounds of kill.", DefaultValueFactory = _ => 50 };
+        var rounds = new Option<int>("--rounds") { Description = "The number of rounds for the kill part.", DefaultValueFactory = _ => 50 };
         var command = new Command(
             "memory",
-            "How well notes are found over six peers (LoCoMo), how fast beside a plain SQLite FTS5 file, and what is left when peers are killed."
+            "Measure recall quality across six peers (LoCoMo), latency compared with a plain SQLite FTS5 database, and durability when peers are killed."
         )
         {
             data,

@@ -5,7 +5,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Benchmarks.Memory;
 
-/// <summary>Peers in processes of their own that share a memory.</summary>
+/// <summary>A group of peer processes that share a distributed memory.</summary>
 internal sealed class MemoryPeers : IAsyncDisposable
 {
     private static readonly TimeSpan MaxSettling = TimeSpan.FromMinutes(2);
@@ -20,22 +20,22 @@ internal sealed class MemoryPeers : IAsyncDisposable
         _directory = kept ?? Directory.CreateTempSubdirectory("hyperspace-bench-memory-");
     }
 
-    /// <summary>Those that run.</summary>
+    /// <summary>The peers that are running.</summary>
     public IReadOnlyList<ChildPeer> Running => [.. _peers.Where(peer => peer.IsRunning)];
 
-    /// <summary>Starts some that know each other.</summary>
-    /// <param name="count">How many.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <param name="arguments">Further arguments of <c>start</c>.</param>
+    /// <summary>Starts the peers and waits until they have discovered each other.</summary>
+    /// <param name="count">The number of peers.</param>
+    /// <param name="cancellationToken">Cancels the startup.</param>
+    /// <param name="arguments">Additional arguments for <c>start</c>.</param>
     public static Task<MemoryPeers> StartAsync(int count, CancellationToken cancellationToken, params IReadOnlyList<string> arguments) =>
         StartAsync(count, _ => Task.CompletedTask, null, cancellationToken, arguments);
 
-    /// <summary>Starts some that have notes already.</summary>
-    /// <param name="count">How many.</param>
-    /// <param name="prepare">Writes the notes into their data directories.</param>
-    /// <param name="kept">Where their data stays for another time, when the notes are there already; null: nowhere.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <param name="arguments">Further arguments of <c>start</c>.</param>
+    /// <summary>Starts peers whose data directories are preloaded with notes.</summary>
+    /// <param name="count">The number of peers.</param>
+    /// <param name="prepare">Writes the notes into the given data directories.</param>
+    /// <param name="kept">The directory in which the peers' data is retained and reused by later runs, or null to use a temporary directory.</param>
+    /// <param name="cancellationToken">Cancels the startup.</param>
+    /// <param name="arguments">Additional arguments for <c>start</c>.</param>
     public static async Task<MemoryPeers> StartAsync(
         int count,
         Func<IReadOnlyList<string>, Task> prepare,
@@ -61,21 +61,23 @@ internal sealed class MemoryPeers : IAsyncDisposable
 
     public ChildPeer this[int index] => _peers[index];
 
-    /// <summary>Starts one more.</summary>
+    /// <summary>Starts another peer and adds it to the group.</summary>
     public async Task<ChildPeer> JoinAsync(CancellationToken cancellationToken)
     {
         _peers.Add(await StartPeerAsync(_peers.Count, cancellationToken));
         return _peers[^1];
     }
 
-    /// <summary>Starts one again that was killed.</summary>
+    /// <summary>Restarts a peer that was killed.</summary>
     public async Task RestartAsync(int index, CancellationToken cancellationToken)
     {
         await _peers[index].DisposeAsync();
         _peers[index] = await StartPeerAsync(index, cancellationToken);
     }
 
-    /// <summary>Waits until all that run know each other as holders, and their vnodes have so many notes together.</summary>
+    /// <summary>
+    /// Waits until all running peers have discovered each other as replicas, and their vnodes hold at least the given number of notes in total.
+    /// </summary>
     public async Task SettledAsync(CancellationToken cancellationToken, int notes = 0)
     {
         var since = Stopwatch.StartNew();
@@ -89,14 +91,14 @@ internal sealed class MemoryPeers : IAsyncDisposable
 
             if (since.Elapsed > MaxSettling)
             {
-                throw new TimeoutException($"The peers have not read all notes, or do not know each other, after {MaxSettling}: {string.Join(", ", states)}.");
+                throw new TimeoutException($"The peers did not load all notes or discover each other within {MaxSettling}: {string.Join(", ", states)}.");
             }
 
             await Task.Delay(100, cancellationToken);
         }
     }
 
-    /// <summary>Keeps a note that everybody may find. Returns its id and how many peers have it.</summary>
+    /// <summary>Stores a shared note, and returns its ID and the number of peers that have a copy.</summary>
     public static async Task<(string Id, int Copies)> StoreAsync(ChildPeer peer, string content, string sessionId, CancellationToken cancellationToken)
     {
         var note = new JsonObject
@@ -109,7 +111,7 @@ internal sealed class MemoryPeers : IAsyncDisposable
         return (stored["id"]!.GetValue<string>(), stored["copies"]!.GetValue<int>());
     }
 
-    /// <summary>Asks the network. Returns ids, the best first.</summary>
+    /// <summary>Searches the network and returns the IDs of the matching notes, best match first.</summary>
     public static async Task<IReadOnlyList<string>> RecallAsync(ChildPeer peer, string query, int limit, CancellationToken cancellationToken)
     {
         var question = new JsonObject
@@ -130,7 +132,7 @@ internal sealed class MemoryPeers : IAsyncDisposable
         }
         catch (CommandException)
         {
-            // It still reads its notes.
+            // // The peer is still loading its notes.
             return (0, 0);
         }
     }

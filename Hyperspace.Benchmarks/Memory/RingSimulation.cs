@@ -7,40 +7,43 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Benchmarks.Memory;
 
-/// <summary>Peers that behave alike.</summary>
-/// <param name="Share">Which share of all they are.</param>
-/// <param name="Stay">How long one is there on average.</param>
-/// <param name="Away">How long it is away then; zero: for good, and a new peer comes in its place.</param>
+/// <summary>A class of peers with the same churn behavior.</summary>
+/// <param name="Share">The fraction of all peers that belong to this class.</param>
+/// <param name="Stay">The mean time that a peer stays online.</param>
+/// <param name="Away">The mean time that a peer stays offline. Zero means that the peer leaves permanently and a new peer replaces it.</param>
 internal sealed record PeerKind(double Share, TimeSpan Stay, TimeSpan Away)
 {
     public ChurnModel Churn { get; } = new(1 / Stay.TotalMinutes) { MeanAbsence = Away };
 }
 
-/// <summary>Who holds vnodes.</summary>
+/// <summary>The policy that selects the peers that store vnodes.</summary>
 internal enum Placing
 {
-    /// <summary>As in production: only proven peers once there are enough.</summary>
+    /// <summary>The production policy: only peers with proven uptime, once there are enough of them.</summary>
     Production,
 
-    /// <summary>All peers, whatever their uptime.</summary>
+    /// <summary>All peers, regardless of uptime.</summary>
     AllHold,
 
-    /// <summary>As in production, but a peer deletes a vnode as soon as three others hold it, and not only when it is no longer in line.</summary>
+    /// <summary>
+    /// The production policy, except that a peer deletes a vnode as soon as three other peers hold it, even if the peer is still on the vnode's preference
+    /// list.
+    /// </summary>
     HoldersKeep,
 }
 
-/// <summary>What came of a run.</summary>
-/// <param name="Lost">Vnodes of which every copy is gone.</param>
-/// <param name="Unreachable">Share of the time that a vnode had copies only on peers that were away.</param>
-/// <param name="CopiedPerDay">Vnodes that were copied to another peer in a day, over all vnodes.</param>
-/// <param name="Fullest">Vnodes of the fullest member of the ring over the mean.</param>
-/// <param name="Members">Members of the ring.</param>
-/// <param name="Online">Peers that were there on average.</param>
+/// <summary>The result of a replica placement simulation.</summary>
+/// <param name="Lost">The number of vnodes that lost every copy.</param>
+/// <param name="Unreachable">The fraction of time for which a vnode had copies only on offline peers.</param>
+/// <param name="CopiedPerDay">The number of vnodes copied to another peer per day, divided by the total number of vnodes.</param>
+/// <param name="Fullest">The vnode count of the most loaded ring member, divided by the mean.</param>
+/// <param name="Members">The mean number of ring members.</param>
+/// <param name="Online">The mean number of online peers.</param>
 internal sealed record RingOutcome(int Lost, double Unreachable, double CopiedPerDay, double Fullest, double Members, double Online);
 
 /// <summary>
-/// Vnodes and their copies while peers come and go under virtual time, placed by the production code. One peer that is always there decides for all: that
-/// others know the same is assumed. Nobody says goodbye. A copy is made between two looks, from any peer that has one and is there.
+/// Simulates vnode replicas under churn in virtual time, using the production placement code. One observer that is always online decides placement, and all
+/// peers are assumed to share its view. Peers leave without notice. A copy completes within one step, from any online peer that has the vnode.
 /// </summary>
 internal sealed class RingSimulation
 {
@@ -81,7 +84,7 @@ internal sealed class RingSimulation
         }
     }
 
-    /// <summary>Runs some days, of which the first ones only show who is mostly there.</summary>
+    /// <summary>Runs the simulation for a number of days, after a warm-up period that only establishes each peer's uptime.</summary>
     public static RingOutcome Run(IEnumerable<PeerKind> kinds, Placing placing, int seed, int daysBefore, int days)
     {
         var simulation = new RingSimulation(kinds, placing, seed);
@@ -151,7 +154,7 @@ internal sealed class RingSimulation
         }
     }
 
-    /// <summary>Copies vnodes to holders that lack them, and drops what others hold now. Returns how many were copied.</summary>
+    /// <summary>Copies vnodes to replicas that lack them and deletes surplus copies. Returns the number of copies made.</summary>
     private int Repair()
     {
         var copied = 0;

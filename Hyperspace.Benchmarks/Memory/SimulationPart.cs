@@ -10,13 +10,13 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Benchmarks.Memory;
 
-/// <summary>1,000 peers that come and go: what is lost, who carries how much, and what it costs.</summary>
+/// <summary>Simulates 1,000 peers under churn, and reports data loss, load balance and replication cost.</summary>
 internal static class SimulationPart
 {
     private const int DaysBefore = 3;
     private const int Days = 2;
 
-    // What each of 1,000 peers has written, so that copies have a size.
+    // // The data written by each of the 1,000 peers, which gives the copies a size.
     private const double MegabytesPerPeer = 1;
     private static readonly TimeSpan AnnounceInterval = TimeSpan.FromMinutes(5);
 
@@ -27,17 +27,17 @@ internal static class SimulationPart
 
     private static readonly Scenario[] Scenarios =
     [
-        new("stay 7 days, then gone for good", [Servers], Placing.Production) { ExpectedFullest = 3.9 },
+        new("servers: online for 7 days, then leave permanently", [Servers], Placing.Production) { ExpectedFullest = 3.9 },
         new("laptops: 4 h on, 20 min off", [Laptops], Placing.Production)
         {
             ExpectedFullest = 3.9,
             ExpectedUnreachable = "0.001%",
             ExpectedCopied = "0.33",
         },
-        new("the same, if only holders kept a copy", [Laptops], Placing.HoldersKeep),
+        new("laptops, if only replicas retained a copy", [Laptops], Placing.HoldersKeep),
         new("visitors: 4 h on, 12 h off", [Visitors], Placing.Production) { ExpectedCopied = "3.5–5" },
-        new("20% stay, 20% laptops, 60% visitors; all hold", Mixed, Placing.AllHold),
-        new("the same, only proven peers hold", Mixed, Placing.Production),
+        new("20% servers, 20% laptops, 60% visitors; all peers are replicas", Mixed, Placing.AllHold),
+        new("20% servers, 20% laptops, 60% visitors; only proven peers are replicas", Mixed, Placing.Production),
     ];
 
     /// <summary>Runs all scenarios.</summary>
@@ -54,13 +54,12 @@ internal static class SimulationPart
                 }),
         ];
 
-    /// <summary>The outcomes as a table.</summary>
+    /// <summary>Formats the results as a Markdown table.</summary>
     public static string ToMarkdown(IReadOnlyList<(Scenario Scenario, RingOutcome Outcome)> rows)
     {
         var text = new StringBuilder(
-            "| 1,000 peers (in brackets: expected) | holders | vnodes lost | without a reachable copy | fullest / mean "
-                + "| all data copied a day | copies, MB per peer and day | announcements, the same |\n"
-                + "|---|--:|--:|--:|--:|--:|--:|--:|\n"
+            "| 1,000 peers (expected values in parentheses) | ring members | vnodes lost | time without a reachable copy | maximum / mean load | "
+                + "full data copies per day | copies, MB per peer per day | announcements, MB per peer per day |\n|---|--:|--:|--:|--:|--:|--:|--:|\n"
         );
         foreach (var (scenario, outcome) in rows)
         {
@@ -75,7 +74,7 @@ internal static class SimulationPart
         return text.ToString();
     }
 
-    /// <summary>The same as figures.</summary>
+    /// <summary>Converts the results to figures.</summary>
     public static IEnumerable<Figure> Figures(IReadOnlyList<(Scenario Scenario, RingOutcome Outcome)> rows) =>
         rows.SelectMany(row =>
         {
@@ -84,15 +83,15 @@ internal static class SimulationPart
             {
                 new Figure($"{name}: vnodes lost", row.Outcome.Lost, ""),
                 new Figure($"{name}: time without a reachable copy", 100 * row.Outcome.Unreachable, "%"),
-                new Figure($"{name}: fullest over mean", row.Outcome.Fullest, ""),
-                new Figure($"{name}: all data copied a day", row.Outcome.CopiedPerDay, "×"),
-                new Figure($"{name}: announcements per peer and day", AnnouncedPerDay(row.Outcome), "MB"),
+                new Figure($"{name}: maximum / mean load", row.Outcome.Fullest, ""),
+                new Figure($"{name}: full data copies per day", row.Outcome.CopiedPerDay, "×"),
+                new Figure($"{name}: announcements per peer per day", AnnouncedPerDay(row.Outcome), "MB"),
             };
         });
 
     private static string Beside(object? expected) => expected is null ? "" : string.Create(CultureInfo.InvariantCulture, $" ({expected})");
 
-    /// <summary>Megabytes of announcements that a peer gets in a day, each of them once.</summary>
+    /// <summary>Returns the megabytes of announcements that a peer receives per day, counting each announcement once.</summary>
     private static double AnnouncedPerDay(RingOutcome outcome)
     {
         using var keys = KeyPair.FromSeed(new byte[32]);
@@ -106,10 +105,10 @@ internal static class SimulationPart
         return outcome.Online * (TimeSpan.FromDays(1) / AnnounceInterval) * announcement.Bytes.Length / 1e6;
     }
 
-    /// <summary>One row; what was expected was computed by another model, before this code was there.</summary>
-    /// <param name="Name">What the peers do.</param>
-    /// <param name="Kinds">The same for the simulation.</param>
-    /// <param name="Placing">Who holds vnodes.</param>
+    /// <summary>One churn scenario, shown as one table row. The expected values come from a separate model that predates this code.</summary>
+    /// <param name="Name">A description of the peers' behavior.</param>
+    /// <param name="Kinds">The classes of peers to simulate.</param>
+    /// <param name="Placing">The policy that selects the peers that store vnodes.</param>
     internal sealed record Scenario(string Name, IReadOnlyList<PeerKind> Kinds, Placing Placing)
     {
         public double? ExpectedFullest { get; init; }

@@ -9,12 +9,13 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Benchmarks.Memory;
 
 /// <summary>
-/// Writes shared notes into the files of peers that have not started yet, as <c>memory.store</c> leaves them there, but in a minute instead of ten.
+/// Writes shared notes directly into the files of peers that have not started yet. The result is the same as with <c>memory.store</c>, but takes one minute
+/// instead of ten.
 /// </summary>
 internal static class StoredNotes
 {
-    /// <summary>Writes.</summary>
-    /// <param name="directories">Data directories of all peers, which take turns as authors of sessions.</param>
+    /// <summary>Writes each session's notes to its author and its replicas.</summary>
+    /// <param name="directories">The data directories of all peers. The peers author the sessions in rotation.</param>
     /// <param name="sessions">The notes of each session.</param>
     public static async Task WriteAsync(IReadOnlyList<string> directories, IReadOnlyList<(string Session, IReadOnlyList<string> Notes)> sessions)
     {

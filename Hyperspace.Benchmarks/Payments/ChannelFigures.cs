@@ -22,15 +22,15 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Benchmarks.Payments;
 
 /// <summary>
-/// A payer in this process, whose actors are told what to do as an Akka.NET developer would, and a payee in a process of its
-/// own: calls and tokens over one channel, whole, with sessions, budgets and both journals (payments: SQLite, WAL,
-/// synchronous=FULL; sessions: NORMAL).
+/// Measures calls and token streams over one payment channel, end to end, including sessions, budgets and both journals. The payer runs in this process and is
+/// driven by actor messages, as an Akka.NET application would drive it. The payee is a separate process. The journals use SQLite in WAL mode, with
+/// synchronous=FULL for payments and NORMAL for sessions.
 /// </summary>
 internal sealed class ChannelFigures : IAsyncDisposable
 {
     private const int CallsOfASession = 100;
 
-    // Until hot code is compiled for the second time.
+    // // Long enough for the runtime to recompile the hot code.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(60);
     private readonly DirectoryInfo _directory;
@@ -77,14 +77,14 @@ internal sealed class ChannelFigures : IAsyncDisposable
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>Paid calls a second with so many at once, and the median of one at a time, in milliseconds.</summary>
+    /// <summary>Returns the paid calls per second and the median latency in milliseconds, at the given concurrency.</summary>
     public async Task<(double PerSecond, double P50)> CallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
     {
         var tool = await OfferSearchAsync(price, cancellationToken);
         var latencies = new ConcurrentBag<double>();
         long calls = 0;
 
-        // No call is repeated: the guard stops loops.
+        // // Every call has different parameters, because the guard stops loops of identical calls.
         async Task WorkAsync(TimeSpan time)
         {
             var (session, made) = (default(SessionId), 0);
@@ -99,7 +99,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
                 var call = new ToolCommands.Invoke(tool, $$"""{"query":"answer {{Interlocked.Increment(ref calls)}}"}""", session, AskTimeout);
                 if (await _tools.Ask<object>(call, AskTimeout, cancellationToken) is var result && result is not InvocationResult { Ok: true })
                 {
-                    throw new InvalidOperationException($"A call of the benchmark failed: {result}");
+                    throw new InvalidOperationException($"A benchmark call failed: {result}");
                 }
 
                 latencies.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
@@ -115,8 +115,8 @@ internal sealed class ChannelFigures : IAsyncDisposable
     }
 
     /// <summary>
-    /// As <see cref="CallsAsync"/>, but without sessions, budgets and traces, which other clients do not have either: voucher, call,
-    /// settlement.
+    /// Measures throughput like <see cref="CallsAsync"/>, but covers only the voucher, the call and the settlement. It omits sessions, budgets and traces,
+    /// which other clients do not have.
     /// </summary>
     public async Task<double> BareCallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
     {
@@ -138,7 +138,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
         Task<RemoteAttempt> AttemptAsync(ToolInvocation request, Action accepted) =>
             RemoteAttempt.MakeAsync(rpc, provider, request, Currency.Usdc, AskTimeout, accepted, cancellationToken);
         var challenge = (await AttemptAsync(Request("challenge", null), () => { })).Challenge
-            ?? throw new InvalidOperationException("The payee of the benchmark asks for nothing.");
+            ?? throw new InvalidOperationException("The benchmark's payee did not return a payment challenge.");
         var (amount, key) = (new Amount(challenge.PriceMicro, Currency.Usdc), new ChannelKey(provider.ToString(), Currency.Usdc));
 
         async Task WorkAsync(TimeSpan time)
@@ -165,7 +165,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
                 );
                 if (attempt.Outcome is not { Ok: true } || reported is null || (await reported).Outcome != PaymentOutcome.Accepted)
                 {
-                    throw new InvalidOperationException($"A call of the benchmark failed: {attempt.WhyNot("no outcome").Message}");
+                    throw new InvalidOperationException($"A benchmark call failed: {attempt.WhyNot("no outcome").Message}");
                 }
             }
         }
@@ -177,7 +177,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
         return (Interlocked.Read(ref calls) - before) / clock.Elapsed.TotalSeconds;
     }
 
-    /// <summary>Tokens a second of one stream that is paid by one voucher a token.</summary>
+    /// <summary>Returns the tokens per second of one stream that is paid with one voucher per token.</summary>
     public async Task<double> TokensAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
         var tool = await OfferAsync("stream", 0.000001m, 1, new JsonObject { ["type"] = "http", ["url"] = _source.Url }, cancellationToken);
@@ -210,7 +210,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
         _system.ActorOf(Props.Create(() => new Hyperspace.Host.Api.Methods.StreamReceiverActor(_tools, stream, take, ended)));
         return await ended.Task.WaitAsync(AskTimeout, cancellationToken) is InvocationResult { Ok: true }
             ? total
-            : throw new InvalidOperationException($"A stream of the benchmark failed: {await ended.Task}");
+            : throw new InvalidOperationException($"A benchmark stream failed: {await ended.Task}");
     }
 
     private async Task<SessionId> BeginAsync() =>

@@ -5,16 +5,16 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Payments;
 
-/// <summary>Scripts of the folder <c>pay-bench</c>, which drive mppx, viem and ethers.</summary>
+/// <summary>Runs the scripts in the <c>pay-bench</c> folder, which drive mppx, viem and ethers.</summary>
 internal static class NodeScripts
 {
     private const string Folder = "pay-bench";
 
-    /// <summary>Why they cannot be run here; null: they can.</summary>
+    /// <summary>Installs the scripts' dependencies. Returns the reason that the scripts cannot run on this machine, or null if they can.</summary>
     public static Task<string?> WhyMissingAsync() => NpmFolder.InstallAsync(Folder);
 
-    /// <summary>Runs a script to its end and reads the JSON that it prints.</summary>
-    /// <exception cref="InvalidOperationException">It failed.</exception>
+    /// <summary>Runs a script to completion and parses its output as JSON.</summary>
+    /// <exception cref="InvalidOperationException">The script failed.</exception>
     public static async Task<JsonNode> RunAsync(string script, IEnumerable<object> arguments, CancellationToken cancellationToken)
     {
         using var process = Start(script, arguments);
@@ -31,12 +31,12 @@ internal static class NodeScripts
         }
     }
 
-    /// <summary>Starts a server and reads the first line that it prints; it ends when it is disposed.</summary>
+    /// <summary>Starts a server script and reads its first line of output. The server stops when the returned object is disposed.</summary>
     public static async Task<NodeServer> StartServerAsync(string script, IEnumerable<object> arguments, CancellationToken cancellationToken)
     {
         var process = Start(script, arguments);
         _ = process.StandardError.ReadToEndAsync(CancellationToken.None);
-        var line = await process.StandardOutput.ReadLineAsync(cancellationToken) ?? throw new InvalidOperationException($"{script} ended before it was ready.");
+        var line = await process.StandardOutput.ReadLineAsync(cancellationToken) ?? throw new InvalidOperationException($"{script} exited before it was ready.");
         return new NodeServer(process, line);
     }
 
@@ -51,10 +51,10 @@ internal static class NodeScripts
         )!;
 }
 
-/// <summary>A server that a script runs.</summary>
+/// <summary>A server process that runs a Node.js script.</summary>
 internal sealed class NodeServer(Process process, string firstLine) : IAsyncDisposable
 {
-    /// <summary>What it printed when it was ready: its port.</summary>
+    /// <summary>The line that the server printed when it was ready, which contains its port.</summary>
     public string FirstLine => firstLine;
 
     public int ProcessId => process.Id;

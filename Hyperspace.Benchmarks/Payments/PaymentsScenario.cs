@@ -2,22 +2,22 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Payments;
 
-/// <summary>What payments cost here, beside viem, ethers and mppx on the same machine in the same run.</summary>
+/// <summary>Compares the cost of payments with viem, ethers and mppx, in one run on one machine.</summary>
 internal static class PaymentsScenario
 {
-    // Where mppx's rates are best; and where ours are.
+    // // The concurrency levels at which mppx and Hyperspace, respectively, reach their best throughput.
     private const int ClientConcurrency = 8;
     private const int ChannelConcurrency = 64;
 
-    /// <summary>The parts that can be run alone.</summary>
+    /// <summary>The names of the parts that can be run individually.</summary>
     public static IReadOnlyList<string> PartNames { get; } = ["verify", "shop", "channel", "stream"];
 
-    /// <summary>Runs the named parts, or all.</summary>
+    /// <summary>Runs the named parts, or all parts if none are named.</summary>
     public static async Task<LoopReport> RunAsync(IReadOnlyList<string> only, TimeSpan duration, Action<string> tell, CancellationToken cancellationToken)
     {
         if (await NodeScripts.WhyMissingAsync() is { } missing)
         {
-            throw new InvalidOperationException($"The payments are measured beside mppx, viem and ethers: {missing}");
+            throw new InvalidOperationException($"The payments benchmark requires mppx, viem and ethers: {missing}");
         }
 
         bool Runs(string part) => only.Count == 0 || only.Contains(part);
@@ -39,26 +39,26 @@ internal static class PaymentsScenario
                 var (ours, theirs) = await shop.MppxClientAsync(concurrency, duration, cancellationToken);
                 figures.Add(
                     new Figure(
-                        $"paid requests, one mppx client, {concurrency} at once, each settled later",
+                        $"paid requests, one mppx client, {concurrency} concurrent, deferred settlement",
                         ours["perSecond"]!.GetValue<double>(),
                         "/s",
                         theirs["perSecond"]!.GetValue<double>(),
-                        "the same client at an mppx server",
+                        "mppx server, same client",
                         RatioAtLeast: 3
                     )
                 );
                 figures.Add(
                     new Figure(
-                        $"the same, p50",
+                        $"paid requests, {concurrency} concurrent, p50",
                         ours["p50Ms"]!.GetValue<double>(),
                         "ms",
                         theirs["p50Ms"]!.GetValue<double>(),
-                        "the same client at an mppx server"
+                        "mppx server, same client"
                     )
                 );
                 figures.Add(
                     new Figure(
-                        "the same, processor time of the server",
+                        $"paid requests, {concurrency} concurrent, server CPU time per request",
                         ours["processorMs"]!.GetValue<double>(),
                         "ms",
                         theirs["processorMs"]!.GetValue<double>(),
@@ -71,8 +71,8 @@ internal static class PaymentsScenario
 
             mppxTokens = await shop.MppxTokensAsync(1_000, cancellationToken);
             var (unpaid, paid) = await shop.LatencyAsync(duration, cancellationToken);
-            figures.Add(new Figure("an unpaid call over HTTP, answered 402, p50", unpaid, "ms"));
-            figures.Add(new Figure("what paying (x402, signed ahead) and running the tool add to it, p50", paid - unpaid, "ms", AtMost: 1));
+            figures.Add(new Figure("unpaid call over HTTP with a 402 response, p50", unpaid, "ms"));
+            figures.Add(new Figure("latency added by payment (x402, pre-signed) and tool execution, p50", paid - unpaid, "ms", AtMost: 1));
         }
 
         if (Runs("channel") || Runs("stream"))
@@ -87,17 +87,17 @@ internal static class PaymentsScenario
                 var bare = await channel.BareCallsAsync(ChannelConcurrency, 0.000003m, duration, cancellationToken);
                 figures.Add(
                     new Figure(
-                        $"paid calls over one channel between peers, {ChannelConcurrency} at once",
+                        $"paid calls over one channel between peers, {ChannelConcurrency} concurrent",
                         bare,
                         "/s",
                         mppx,
-                        "mppx client at an mppx server",
+                        "mppx client and server",
                         RatioAtLeast: mppx is null ? null : 10
                     )
                 );
-                figures.Add(new Figure("the same inside sessions, with budgets and traces", perSecond, "/s", mppx, "mppx client at an mppx server"));
-                figures.Add(new Figure("a free call between peers, p50", free, "ms"));
-                figures.Add(new Figure("what a voucher adds to it, p50", paid - free, "ms"));
+                figures.Add(new Figure("paid calls over one channel, with sessions, budgets and traces", perSecond, "/s", mppx, "mppx client and server"));
+                figures.Add(new Figure("free call between peers, p50", free, "ms"));
+                figures.Add(new Figure("latency added by a voucher, p50", paid - free, "ms"));
             }
 
             if (Runs("stream"))
@@ -105,11 +105,11 @@ internal static class PaymentsScenario
                 tell("tokens");
                 figures.Add(
                     new Figure(
-                        "tokens of one stream between peers, one voucher each",
+                        "tokens on one stream between peers, one voucher per token",
                         await channel.TokensAsync(duration, cancellationToken),
                         "/s",
                         mppxTokens,
-                        "mppx session client at our peer",
+                        "mppx session client with a Hyperspace peer",
                         RatioAtLeast: mppxTokens is null ? null : 10
                     )
                 );

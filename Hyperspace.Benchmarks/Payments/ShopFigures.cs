@@ -12,7 +12,9 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Payments;
 
-/// <summary>A peer that sells a tool over HTTP, and an mppx server that sells a constant, to the same unmodified mppx client; on a local chain.</summary>
+/// <summary>
+/// Compares a peer that sells a tool over HTTP with an mppx server that sells a constant response. Both serve the same unmodified mppx client on a local chain.
+/// </summary>
 internal sealed class ShopFigures : IAsyncDisposable
 {
     private const ulong ChainId = 808080;
@@ -28,11 +30,11 @@ internal sealed class ShopFigures : IAsyncDisposable
 
     private string Token => Hex.Of(_chain.Options.Token.Address.Span);
 
-    /// <summary>The peer that sells.</summary>
+    /// <summary>The peer that sells the tool.</summary>
     public ChildPeer Peer => _peer;
 
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <param name="environment">Variables of the peer's process.</param>
+    /// <param name="cancellationToken">Cancels the startup.</param>
+    /// <param name="environment">The environment variables for the peer's process.</param>
     public static async Task<ShopFigures> StartAsync(CancellationToken cancellationToken, IReadOnlyDictionary<string, string>? environment = null)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
@@ -40,7 +42,7 @@ internal sealed class ShopFigures : IAsyncDisposable
         var data = Directory.CreateDirectory(Path.Combine(directory.FullName, "peer"));
         await File.WriteAllTextAsync(Path.Combine(data.FullName, "chains.json"), chain.ChainsFile, cancellationToken);
 
-        // Nothing is settled while it is measured, as at the mppx server: thresholds beyond what the benchmark spends.
+        // // The thresholds exceed the benchmark's total spending, so nothing is settled during the measurement. The mppx server does not settle either.
         var shop = new IPEndPoint(IPAddress.Loopback, FreePort());
         var peer = await ChildPeer.StartAsync(
             new ChildPeerOptions(
@@ -96,7 +98,7 @@ internal sealed class ShopFigures : IAsyncDisposable
     }
 
     /// <summary>
-    /// What one mppx client gets out of each server, with so many calls at once, and the server's processor time for a request, in <c>processorMs</c>.
+    /// Runs one mppx client against each server at the given concurrency. Each result includes the server's CPU time per request in <c>processorMs</c>.
     /// </summary>
     public async Task<(JsonNode Ours, JsonNode Theirs)> MppxClientAsync(int concurrency, TimeSpan duration, CancellationToken cancellationToken)
     {
@@ -117,13 +119,13 @@ internal sealed class ShopFigures : IAsyncDisposable
         return (await SellAsync(concurrency, duration, cancellationToken), theirs);
     }
 
-    /// <summary>The same of the peer alone.</summary>
+    /// <summary>Runs one mppx client against the peer only, at the given concurrency.</summary>
     public Task<JsonNode> SellAsync(int concurrency, TimeSpan duration, CancellationToken cancellationToken) =>
         BuyAsync(_peer.ProcessId, new Uri(_shop, "paid").ToString(), "POST", concurrency, duration, cancellationToken);
 
     /// <summary>
-    /// Tokens a second of a stream that an unmodified mppx session client pays for, a voucher each, at this peer: the client asks and waits
-    /// for each.
+    /// Returns the tokens per second of a stream that an unmodified mppx session client buys from this peer, with one voucher per token. The client sends a
+    /// request and waits for each token.
     /// </summary>
     public async Task<double> MppxTokensAsync(int tokens, CancellationToken cancellationToken)
     {
@@ -146,13 +148,13 @@ internal sealed class ShopFigures : IAsyncDisposable
         );
         return answer["tokens"]!.GetValue<int>() == tokens
             ? answer["perSecond"]!.GetValue<double>()
-            : throw new InvalidOperationException("A stream of the benchmark was cut off.");
+            : throw new InvalidOperationException("A benchmark stream ended before all tokens arrived.");
     }
 
     /// <summary>
-    /// Median latencies, in milliseconds, of an unpaid call over HTTP, which is answered 402 and runs no tool, and of a paid one,
-    /// one at a time: our own client, which signs an x402 authorization ahead, so that a paid call is one round trip. Every
-    /// authorization is verified and journalled (SQLite, WAL, synchronous=FULL) before service.
+    /// Returns the median latencies, in milliseconds, of sequential unpaid and paid calls over HTTP. An unpaid call returns 402 and runs no tool. The
+    /// benchmark's own client signs an x402 authorization in advance, so a paid call takes one round trip. Every authorization is verified and journaled
+    /// (SQLite, WAL, synchronous=FULL) before the tool runs.
     /// </summary>
     public async Task<(double Unpaid, double Paid)> LatencyAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
@@ -173,7 +175,7 @@ internal sealed class ShopFigures : IAsyncDisposable
                 if (answer.StatusCode != expected)
                 {
                     throw new InvalidOperationException(
-                        $"A call of the benchmark was answered {(int)answer.StatusCode}: {await answer.Content.ReadAsStringAsync(cancellationToken)}"
+                        $"A benchmark call returned unexpected status {(int)answer.StatusCode}: {await answer.Content.ReadAsStringAsync(cancellationToken)}"
                     );
                 }
             }
@@ -200,7 +202,7 @@ internal sealed class ShopFigures : IAsyncDisposable
 
     private static double Median(List<double> times)
     {
-        // The first calls warm both sides up.
+        // // Skip the first calls, which warm up both sides.
         var sorted = times.Skip(times.Count / 5).Order().ToList();
         return sorted[sorted.Count / 2];
     }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Benchmarks.Payments;
 
-/// <summary>What makes the tokens of the benchmark's streams: as many as it is asked for, as server-sent events.</summary>
+/// <summary>An HTTP server that produces the tokens for the benchmark's streams. It returns the requested number of tokens as server-sent events.</summary>
 internal sealed class TokenSource : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -38,6 +38,6 @@ internal sealed class TokenSource : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
-    /// <summary>The parameters.</summary>
+    /// <summary>The request body, which specifies the number of tokens to return.</summary>
     internal sealed record Wanted(int Tokens);
 }

@@ -7,7 +7,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Benchmarks.Payments;
 
-/// <summary>What it takes to check one voucher, whole: EIP-712 digest, recovery, address; by each library of this machine, beside viem and ethers.</summary>
+/// <summary>
+/// Measures the full verification of one voucher: the EIP-712 digest, key recovery and address derivation. Each library available on this machine is compared
+/// with viem and ethers.
+/// </summary>
 internal static class VerificationFigures
 {
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(TimeSpan duration, CancellationToken cancellationToken)
@@ -31,14 +34,14 @@ internal static class VerificationFigures
         return
         [
             .. Secp256k1.Available.Select(library => new Figure(
-                $"voucher, whole verification, {library.Name}",
+                $"full voucher verification, {library.Name}",
                 Measure(library),
                 "µs",
                 theirs["viemUs"]!.GetValue<double>(),
                 "viem",
                 AtMost: library is LibSecp256k1 ? 60 : 250
             )),
-            new Figure($"the same, {Secp256k1.Library.Name}", Measure(Secp256k1.Library), "µs", theirs["ethersUs"]!.GetValue<double>(), "ethers"),
+            new Figure($"full voucher verification compared with ethers, {Secp256k1.Library.Name}", Measure(Secp256k1.Library), "µs", theirs["ethersUs"]!.GetValue<double>(), "ethers"),
         ];
 
         double Measure(ISecp256k1 library) => SignatureFigures.Microseconds(duration, () => VoucherVerifier.IsSigned(terms, voucher, library));

@@ -4,16 +4,18 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Profiles;
 
-/// <summary>Samples the stacks of peers with Linux' <c>perf</c>.</summary>
+/// <summary>Samples the call stacks of peers with the Linux <c>perf</c> tool.</summary>
 internal static class Perf
 {
-    private const string Install = "On Debian: 'apt-get install linux-perf', and run as root or with kernel.perf_event_paranoid at 1.";
+    private const string Install = "On Debian, run 'apt-get install linux-perf'. Then run as root, or set kernel.perf_event_paranoid to 1.";
 
-    /// <summary>What a peer needs for its methods to have names: perf reads the runtime's map only for code that is not mapped twice.</summary>
+    /// <summary>
+    /// The environment variables that let perf resolve a peer's method names. perf reads the runtime's symbol map only for code that is not mapped twice.
+    /// </summary>
     public static IReadOnlyDictionary<string, string> Environment { get; } =
         new Dictionary<string, string> { ["DOTNET_PerfMapEnabled"] = "3", ["DOTNET_EnableWriteXorExecute"] = "0" };
 
-    /// <summary>Why nothing can be sampled here, and what to do; null: it can.</summary>
+    /// <summary>Returns the reason that perf cannot be used on this machine, with the remedy, or null if it can be used.</summary>
     public static async Task<string?> WhyNotAsync(CancellationToken cancellationToken)
     {
         try
@@ -24,18 +26,21 @@ internal static class Perf
         }
         catch (Exception e) when (e is Win32Exception or InvalidOperationException)
         {
-            return $"Profiles are made by perf, which can't be used here: {e.Message.Trim()} {Install}";
+            return $"Profiling requires perf, which is unavailable: {e.Message.Trim()} {Install}";
         }
     }
 
-    /// <summary>What <c>perf script</c> prints of the peers during a load: a paragraph a sample, with its thread and its frames from the innermost.</summary>
+    /// <summary>
+    /// Samples the peers under a load and returns the output of <c>perf script</c>. The output has one paragraph per sample, with the thread and its frames,
+    /// innermost first.
+    /// </summary>
     /// <exception cref="InvalidOperationException">perf failed.</exception>
     public static async Task<string> SampleAsync(IReadOnlyList<ChildPeer> peers, Func<Task> loadAsync, CancellationToken cancellationToken)
     {
         var file = Path.GetTempFileName();
         try
         {
-            // It records for as long as cat runs, which ends with its input, and repeats a line once all is set up.
+            // // perf records for as long as cat runs. cat echoes a line once recording has started, and exits when its input closes.
             var ids = string.Join(',', peers.Select(peer => peer.ProcessId));
             using var recording = Start("record", "--quiet", "-e", "cpu-clock", "--freq", "1999", "-g", "--pid", ids, "--output", file, "--", "cat");
             try
@@ -60,7 +65,9 @@ internal static class Perf
         }
     }
 
-    /// <summary>Removes the map that the runtime writes for a peer, always in <c>/tmp</c>; its methods have no names from then on.</summary>
+    /// <summary>
+    /// Deletes the symbol map that the runtime writes for a peer, which is always in <c>/tmp</c>. Afterward, the peer's method names cannot be resolved.
+    /// </summary>
     public static void DeleteMap(ChildPeer peer) => File.Delete($"/tmp/perf-{peer.ProcessId}.map");
 
     private static Process Start(params IEnumerable<string> arguments) =>
@@ -79,7 +86,7 @@ internal static class Perf
         var (output, errors) = (perf.StandardOutput.ReadToEndAsync(cancellationToken), perf.StandardError.ReadToEndAsync(cancellationToken));
         await perf.WaitForExitAsync(cancellationToken);
 
-        // 143: it has ended its command by SIGTERM, and itself the same way.
-        return perf.ExitCode is 0 or 143 ? await output : throw new InvalidOperationException($"perf ended with {perf.ExitCode}: {await errors}");
+        // // Exit code 143 means that perf stopped its command with SIGTERM and then stopped itself the same way.
+        return perf.ExitCode is 0 or 143 ? await output : throw new InvalidOperationException($"perf exited with code {perf.ExitCode}: {await errors}");
     }
 }

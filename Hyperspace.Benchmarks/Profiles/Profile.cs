@@ -2,50 +2,51 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Benchmarks.Profiles;
 
-/// <summary>A method of ours, and the share of the samples in which it is the innermost frame that tells a part.</summary>
+/// <summary>A Hyperspace method, and the percentage of samples in which it is the innermost frame that matches a category.</summary>
 internal sealed record MethodShare(string Method, double Percent);
 
 /// <summary>
-/// Samples by part. A sample counts for the innermost frame that tells one, so what collections, allocation and the kernel cost is with whoever asked for it.
+/// A CPU profile with samples grouped by category. Each sample counts toward the innermost frame that matches a category, so time in collection classes,
+/// allocation and the kernel is attributed to the caller.
 /// </summary>
-/// <param name="Load">What the peers did.</param>
-/// <param name="Samples">How many there are.</param>
-/// <param name="Percent">The share of each of <see cref="Parts"/>.</param>
-/// <param name="Costliest">Of our own methods.</param>
+/// <param name="Load">The name of the workload.</param>
+/// <param name="Samples">The number of samples.</param>
+/// <param name="Percent">The percentage of samples in each of the <see cref="Parts"/>.</param>
+/// <param name="Costliest">The Hyperspace method with the most samples.</param>
 internal sealed partial record Profile(string Load, int Samples, IReadOnlyDictionary<string, double> Percent, MethodShare Costliest)
 {
     private const string Compiling = "compiling";
-    private const string Other = "the rest of the runtime";
+    private const string Other = "other runtime code";
 
-    // A managed frame has its assembly in brackets before its class; a native one its file in parentheses.
+    // // A managed frame has its assembly in brackets before the class name. A native frame has its file in parentheses.
     private static readonly (string Part, string[] Marks)[] Rules =
     [
-        ("threads that look for work, sleep and wake", ["LowLevelLifoSemaphore", "sched_yield", "futex", "pthread_cond"]),
+        ("thread spinning, sleeping and waking", ["LowLevelLifoSemaphore", "sched_yield", "futex", "pthread_cond"]),
         (Compiling, ["libclrjit"]),
         ("sockets and pipes", ["[System.Net.Sockets]", "epoll_wait", "__send", "__libc_send", "__libc_recv"]),
-        ("syncs of the disk", ["fsync"]),
+        ("disk syncs", ["fsync"]),
         ("SQLite", ["libe_sqlite3", "[SQLitePCLRaw", "[Microsoft.Data.Sqlite]", "__libc_pwrite", "__fcntl"]),
         ("signatures, hashes and ciphers", ["libsodium", "libsecp256k1", "libcrypto", "[NSec", "[NBitcoin", "[BouncyCastle", "[System.Security.Cryptography]"]),
         ("JSON and protobuf", ["[System.Text.Json]", "[Google.Protobuf]"]),
         ("Kestrel", ["[Microsoft.AspNetCore"]),
-        ("the MCP client", ["[ModelContextProtocol"]),
+        ("MCP client", ["[ModelContextProtocol"]),
         ("Akka", ["[Akka"]),
-        ("our libp2p", ["[Hyperspace.Libp2p]"]),
-        ("our other code", ["[Hyperspace.", "[hyperspace]"]),
+        ("Hyperspace libp2p", ["[Hyperspace.Libp2p]"]),
+        ("other Hyperspace code", ["[Hyperspace.", "[hyperspace]"]),
     ];
 
-    /// <summary>The names of the parts, in their order.</summary>
+    /// <summary>The names of the categories, in display order.</summary>
     public static IReadOnlyList<string> Parts { get; } = [.. Rules.Select(rule => rule.Part), Other];
 
-    /// <summary>Counts what <see cref="Perf.SampleAsync"/> gave.</summary>
-    /// <exception cref="InvalidOperationException">No frame is of ours: the methods have no names.</exception>
+    /// <summary>Builds a profile from the output of <see cref="Perf.SampleAsync"/>.</summary>
+    /// <exception cref="InvalidOperationException">No sample contains a Hyperspace method, which means that method names were not resolved.</exception>
     public static Profile Of(string load, string script)
     {
         var samples = script.Split("\n\n", StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(PartOf).ToList();
         var methods = samples.Select(sample => sample.OurMethod).OfType<string>().CountBy(method => method).ToList();
         if (methods.Count == 0)
         {
-            throw new InvalidOperationException($"None of the {samples.Count} samples of '{load}' names a method of ours.");
+            throw new InvalidOperationException($"None of the {samples.Count} samples of '{load}' contains a Hyperspace method.");
         }
 
         var (method, most) = methods.MaxBy(counted => counted.Value);
@@ -62,7 +63,7 @@ internal sealed partial record Profile(string Load, int Samples, IReadOnlyDictio
 
         foreach (var line in sample.Split('\n').Skip(1).Where(line => !line.Contains("[kernel", StringComparison.Ordinal)))
         {
-            // Types of results, arguments and generics are of other assemblies.
+            // // Match only the declaring assembly and class, because return, parameter and generic types may come from other assemblies.
             var managed = ManagedFrame().Match(line);
             var frame = managed.Success ? managed.Groups["assembly"].Value + managed.Groups["class"].Value : line;
             if (Array.Find(Rules, rule => rule.Marks.Any(mark => frame.Contains(mark, StringComparison.Ordinal))).Part is { } part)

@@ -5,17 +5,17 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Profiles;
 
-/// <summary><c>profile</c>: where peers spend their processor time.</summary>
+/// <summary>The <c>profile</c> command, which shows where peers spend their CPU time.</summary>
 internal static class ProfileCommand
 {
     public static Command Create(Option<bool> json)
     {
         var only = new Option<string[]>("--only")
         {
-            Description = $"Loads to sample: {string.Join(", ", ProfileScenario.LoadNames)}; may be repeated (default all).",
+            Description = $"The workloads to sample: {string.Join(", ", ProfileScenario.LoadNames)}. Can be repeated (default: all).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong([.. ProfileScenario.LoadNames]);
-        var command = new Command("profile", "Where peers spend their processor time under the loads of speed, compare and payments. Needs Linux and perf.")
+        var command = new Command("profile", "Profile the CPU time of peers under the workloads of speed, compare and payments. Requires Linux and perf.")
         {
             only,
         };
@@ -52,10 +52,10 @@ internal static class ProfileCommand
             '\n',
             [
                 LoopReport.Machine() + "\n",
-                Row("% of the samples", profile => $"{profile.Load}"),
+                Row("% of samples", profile => $"{profile.Load}"),
                 "|---|" + string.Concat(profiles.Select(_ => "--:|")),
                 .. Profile.Parts.Select(part => Row(part, profile => $"{profile.Percent[part]:0}")),
-                Row("the costliest of our methods", profile => $"{profile.Costliest.Percent:0.0}"),
+                Row("most expensive Hyperspace method", profile => $"{profile.Costliest.Percent:0.0}"),
                 Row("samples", profile => $"{profile.Samples:N0}"),
                 "",
                 .. profiles.Select(profile => $"{profile.Load}: {profile.Costliest.Method}"),

@@ -7,7 +7,10 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Profiles;
 
-/// <summary>Samples new peers under each load that has a goal: both peers where both take part, and after a warm-up where the goal has one.</summary>
+/// <summary>
+/// Profiles new peers under each workload that has a performance target. Both peers are sampled if both take part. A warm-up runs first if the target assumes
+/// one.
+/// </summary>
 internal static class ProfileScenario
 {
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
@@ -27,12 +30,12 @@ internal static class ProfileScenario
         ("idle-1000", OfPair(AmongManyAsync)),
     ];
 
-    /// <summary>Names of the loads, in their order.</summary>
+    /// <summary>The names of the workloads, in execution order.</summary>
     public static IEnumerable<string> LoadNames => Loads.Select(load => load.Name);
 
-    /// <param name="only">Loads to sample; none: all.</param>
-    /// <param name="tell">Progress.</param>
-    /// <param name="cancellationToken">Gives up; every process ends.</param>
+    /// <param name="only">The workloads to sample, or an empty collection for all workloads.</param>
+    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="cancellationToken">Cancels profiling and stops all of its processes.</param>
     public static async Task<IReadOnlyList<Profile>> RunAsync(IReadOnlyCollection<string> only, Action<string> tell, CancellationToken cancellationToken)
     {
         var profiles = new List<Profile>();

@@ -2,22 +2,22 @@ using System.CommandLine;
 
 namespace Hyperspace.Benchmarks.Scale;
 
-/// <summary><c>scale</c>: what one peer holds.</summary>
+/// <summary>The <c>scale</c> command, which measures how one peer performs with a large amount of data.</summary>
 internal static class ScaleCommand
 {
     public static Command Create(Option<bool> json)
     {
-        var records = new Option<int>("--records") { Description = "Signed records that are taken in.", DefaultValueFactory = _ => 1_000_000 };
-        var taskTypes = new Option<int>("--task-types") { Description = "Task types that they are of; at most 1,024.", DefaultValueFactory = _ => 1_000 };
+        var records = new Option<int>("--records") { Description = "The number of signed records to ingest.", DefaultValueFactory = _ => 1_000_000 };
+        var taskTypes = new Option<int>("--task-types") { Description = "The number of task types that the records belong to (at most 1,024).", DefaultValueFactory = _ => 1_000 };
         var capabilities = new Option<int>("--capabilities")
         {
-            Description = "Capabilities of other peers, beside the records.",
+            Description = "The number of remote capabilities to ingest in addition to the records.",
             DefaultValueFactory = _ => 10_000,
         };
         var command = new Command(
             "scale",
-            "One peer takes in many signed records and capabilities while it is asked: speed, memory, size on disk; then restarts and answers; "
-                + "each figure with its bar."
+            "Load one peer with many signed records and capabilities while querying it, then restart and query it again. "
+                + "Show speed, memory and disk usage with their targets."
         )
         {
             records,

@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Benchmarks.Scale;
 
-/// <summary>What is put into the peer: records of many authors, and capabilities of many peers.</summary>
+/// <summary>Generates the data for the scale benchmark: records from many authors and capabilities from many peers.</summary>
 internal sealed class ScaleLoad(int taskTypes)
 {
     private const int Authors = 64;
@@ -33,13 +33,13 @@ internal sealed class ScaleLoad(int taskTypes)
     private readonly KeyPair[] _authors = [.. Enumerable.Range(0, Authors).Select(_ => KeyPair.Generate())];
     private readonly HybridClock _clock = new(TimeProvider.System);
 
-    /// <summary>The name of a task type.</summary>
+    /// <summary>Returns the name of the task type with the given index.</summary>
     public static string TaskType(int number) => $"scale-{number}";
 
-    /// <summary>What a record of that number was asked, and what a query asks.</summary>
+    /// <summary>Returns the input text of the record with the given index. Queries use the same texts.</summary>
     public static string Input(int number) => $"find the flight to city {number * 31 % 200} for {number % 7} people";
 
-    /// <summary>A signed record.</summary>
+    /// <summary>Creates the signed record with the given index.</summary>
     public (int TaskType, byte[] Envelope) Record(int number)
     {
         var run = new Trajectory
@@ -71,7 +71,7 @@ internal sealed class ScaleLoad(int taskTypes)
         );
     }
 
-    /// <summary>What other peers offer, peer by peer.</summary>
+    /// <summary>Creates the capabilities of remote peers, grouped by peer.</summary>
     public static IEnumerable<MatrixMessages.Offered> Capabilities(int count) =>
         Enumerable
             .Range(0, count)
@@ -82,7 +82,7 @@ internal sealed class ScaleLoad(int taskTypes)
                 return new MatrixMessages.Offered(peer, [.. numbers.Select(i => Of(peer, i))], DateTimeOffset.UtcNow.AddDays(1));
             });
 
-    /// <summary>What somebody looks for.</summary>
+    /// <summary>Returns the search query with the given index.</summary>
     public static string Search(int number) => $"{Deeds[number % Deeds.Length]} a {Things[number / 3 % Things.Length]} near city {number % 200}";
 
     private static Capability Of(string peer, int i)

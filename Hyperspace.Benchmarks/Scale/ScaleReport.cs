@@ -5,18 +5,18 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Scale;
 
-/// <summary>Where the process stood after some of the records, once every task type had been asked.</summary>
-/// <param name="Records">How many were taken in.</param>
-/// <param name="PerSecond">Since the point before.</param>
-/// <param name="WorkingSetMiB">Resident memory.</param>
-/// <param name="HeapMiB">Managed heap after a collection.</param>
-/// <param name="FileMiB">The database of the records.</param>
+/// <summary>The state of the process at one checkpoint during ingestion, after every task type was queried.</summary>
+/// <param name="Records">The number of records ingested so far.</param>
+/// <param name="PerSecond">The records ingested per second since the previous checkpoint.</param>
+/// <param name="WorkingSetMiB">The resident memory, in MiB.</param>
+/// <param name="HeapMiB">The size of the managed heap after a garbage collection, in MiB.</param>
+/// <param name="FileMiB">The size of the record database, in MiB.</param>
 internal sealed record ScalePoint(int Records, double PerSecond, double WorkingSetMiB, double HeapMiB, double FileMiB);
 
-/// <summary>What <see cref="ScaleScenario"/> measured.</summary>
-/// <param name="TaskTypes">How many task types the records are of.</param>
-/// <param name="Points">While records came in.</param>
-/// <param name="Figures">The others.</param>
+/// <summary>The results of a <see cref="ScaleScenario"/>.</summary>
+/// <param name="TaskTypes">The number of task types that the records belong to.</param>
+/// <param name="Points">The checkpoints taken during ingestion.</param>
+/// <param name="Figures">The remaining measurements.</param>
 internal sealed record ScaleReport(int TaskTypes, IReadOnlyList<ScalePoint> Points, IReadOnlyList<Figure> Figures)
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);

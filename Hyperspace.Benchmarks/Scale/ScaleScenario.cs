@@ -18,9 +18,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Benchmarks.Scale;
 
 /// <summary>
-/// One whole peer that follows many task types and takes in signed records of many authors as gossip brings them, while it is
-/// asked now and then; then restarts and answers. Every task type is asked before memory is measured, so that all the
-/// room for working sets is taken.
+/// Benchmarks one full peer that follows many task types and ingests signed records from many authors as gossip, while serving occasional queries. The peer is
+/// then restarted and queried again. Every task type is queried before memory is measured, so that the working sets reach their memory limit.
 /// </summary>
 internal sealed class ScaleScenario(int records, int taskTypes, int capabilities, Action<string> say)
 {
@@ -28,7 +27,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
     private const int QueriesPerBatch = 16;
     private const int Queries = 1_000;
 
-    // What a peer may take of a small machine, whatever it holds: the bound on working sets (128 MiB) and as much again for all the rest.
+    // // The heap limit for a peer on a small machine, regardless of data size: 128 MiB for working sets and the same again for everything else.
     private const double MostHeapMiB = 256;
     private const double MebiByte = 1 << 20;
 
@@ -47,7 +46,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             List<ScalePoint> points;
             using (var host = await StartAsync(directory.FullName, cancellationToken))
             {
-                figures.Add(new Figure("managed heap before", HeapMiB(), "MiB"));
+                figures.Add(new Figure("managed heap before ingestion", HeapMiB(), "MiB"));
                 await OfferAsync(host, cancellationToken);
                 points = await IngestAsync(host, directory.FullName, cancellationToken);
                 figures.AddRange(await AskAsync(host, "", cancellationToken));
@@ -55,23 +54,23 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             }
 
             using var process = Process.GetCurrentProcess();
-            figures.Add(new Figure("most resident memory of all that, with the authors who sign", process.PeakWorkingSet64 / MebiByte, "MiB"));
-            figures.Add(new Figure("bytes on disk for each record", SizeOf(directory.FullName, "learning.db*") / (double)records, "B"));
-            figures.Add(new Figure("all files of the peer", SizeOf(directory.FullName, "*") / MebiByte, "MiB"));
-            figures.Insert(1, new Figure("managed heap with everything", points.Max(point => point.HeapMiB), "MiB", AtMost: MostHeapMiB));
+            figures.Add(new Figure("peak resident memory, including the signing authors", process.PeakWorkingSet64 / MebiByte, "MiB"));
+            figures.Add(new Figure("bytes on disk per record", SizeOf(directory.FullName, "learning.db*") / (double)records, "B"));
+            figures.Add(new Figure("total size of the peer's files", SizeOf(directory.FullName, "*") / MebiByte, "MiB"));
+            figures.Insert(1, new Figure("maximum managed heap during ingestion", points.Max(point => point.HeapMiB), "MiB", AtMost: MostHeapMiB));
 
             say("restart");
             var restart = Stopwatch.StartNew();
             using var again = await StartAsync(directory.FullName, cancellationToken);
             await QueryAsync(again, 0);
-            figures.Add(new Figure("restart until the first answer", restart.Elapsed.TotalSeconds, "s"));
+            figures.Add(new Figure("time from restart to the first response", restart.Elapsed.TotalSeconds, "s"));
             await AskEachAsync(again);
-            figures.Add(new Figure("until every task type has answered", restart.Elapsed.TotalSeconds, "s"));
-            figures.Add(new Figure("managed heap then", HeapMiB(), "MiB", AtMost: MostHeapMiB));
+            figures.Add(new Figure("time from restart until every task type has responded", restart.Elapsed.TotalSeconds, "s"));
+            figures.Add(new Figure("managed heap after the restart", HeapMiB(), "MiB", AtMost: MostHeapMiB));
             figures.AddRange(await AskAsync(again, " after the restart", cancellationToken));
-            figures.Add(new Figure("records that were lost", records - Rows(directory.FullName, "learning.db", "runs"), "records", AtMost: 0));
+            figures.Add(new Figure("records lost", records - Rows(directory.FullName, "learning.db", "runs"), "records", AtMost: 0));
             figures.Add(
-                new Figure("capabilities that were lost", capabilities - Rows(directory.FullName, "matrix.db", "capabilities"), "capabilities", AtMost: 0)
+                new Figure("capabilities lost", capabilities - Rows(directory.FullName, "matrix.db", "capabilities"), "capabilities", AtMost: 0)
             );
             await again.StopAsync(cancellationToken);
             return new ScaleReport(taskTypes, points, figures);
@@ -91,7 +90,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             {
                 DataDirectory = directory,
 
-                // What is measured is the intake, not the door that keeps single authors from flooding.
+                // // Disable the per-author rate limit, because the benchmark measures ingestion.
                 Learning = new LearningOptions { RecordsPerAuthorAndMinute = int.MaxValue },
             }
         );
@@ -142,7 +141,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
         {
             cancellationToken.ThrowIfCancellationRequested();
 
-            // Signing is the authors' work.
+            // // Signing is done by the authors, so it is excluded from the measurement.
             var batch = Enumerable.Range(done, Math.Min(Batch, Math.Min(marks.Peek(), records) - done)).AsParallel().Select(_load.Record).ToList();
             watch.Start();
             foreach (var (taskType, envelope) in batch)
@@ -189,7 +188,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
         {
             await learning.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(ScaleLoad.TaskType(i)), Timeout, cancellationToken);
 
-            // Messages of the mesh come to whoever subscribed, not through the region.
+            // // Gossip messages go directly to the subscribing actor, not through the shard region.
             entities.Add(
                 await host.Services.GetRequiredService<ActorSystem>().ActorSelection($"{region}/{ScaleLoad.TaskType(i)}").ResolveOne(Timeout, cancellationToken)
             );
@@ -205,7 +204,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             .Ask<TrajectoryMatches>(new TrajectoryCommands.Query(ScaleLoad.TaskType(taskType), ScaleLoad.Input(_random.Next(200)), 10), Timeout);
         if (found.Trajectories.Any(run => run.TaskType != ScaleLoad.TaskType(taskType)))
         {
-            throw new InvalidOperationException("A run of another task type was found.");
+            throw new InvalidOperationException("A query returned a run of a different task type.");
         }
     }
 
@@ -232,11 +231,11 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
         return
         [
             new Figure($"query of any task type{when}, p50", any.Percentile(0.5), "ms"),
-            new Figure($"the same, p99", any.Percentile(0.99), "ms"),
-            new Figure($"query of a task type that is awake{when}, p50", same.Percentile(0.5), "ms"),
-            new Figure($"the same, p99", same.Percentile(0.99), "ms"),
+            new Figure($"query of any task type{when}, p99", any.Percentile(0.99), "ms"),
+            new Figure($"query of an active task type{when}, p50", same.Percentile(0.5), "ms"),
+            new Figure($"query of an active task type{when}, p99", same.Percentile(0.99), "ms"),
             new Figure($"search over {capabilities:N0} capabilities{when}, p50", search.Percentile(0.5), "ms"),
-            new Figure($"the same, p99", search.Percentile(0.99), "ms"),
+            new Figure($"search over {capabilities:N0} capabilities{when}, p99", search.Percentile(0.99), "ms"),
         ];
     }
 

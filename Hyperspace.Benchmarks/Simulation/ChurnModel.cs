@@ -1,17 +1,17 @@
 namespace Hyperspace.Benchmarks.Simulation;
 
-/// <summary>Peers leave at random moments (a Poisson process) and come back later, having forgotten everything but their identity.</summary>
-/// <param name="PerMinute">Share of the peers that leave in a minute.</param>
+/// <summary>A churn model in which peers leave at random times (a Poisson process) and rejoin later with the same identity and no other state.</summary>
+/// <param name="PerMinute">The fraction of peers that leave per minute.</param>
 internal sealed record ChurnModel(double PerMinute)
 {
-    /// <summary>How long a peer stays away on average (exponentially distributed).</summary>
+    /// <summary>The mean time that a peer stays offline. The time is exponentially distributed.</summary>
     public TimeSpan MeanAbsence { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Milliseconds until the next of <paramref name="population"/> peers leaves.</summary>
+    /// <summary>Returns the milliseconds until the next of <paramref name="population"/> peers leaves.</summary>
     public long NextLeave(int population, Random random) =>
         PerMinute <= 0 || population == 0 ? long.MaxValue / 2 : Exponential(60_000 / (PerMinute * population), random);
 
-    /// <summary>Milliseconds until a peer that left comes back.</summary>
+    /// <summary>Returns the milliseconds until a peer that left rejoins.</summary>
     public long Absence(Random random) => Exponential(MeanAbsence.TotalMilliseconds, random);
 
     private static long Exponential(double mean, Random random) => (long)Math.Ceiling(-mean * Math.Log(1 - random.NextDouble()));

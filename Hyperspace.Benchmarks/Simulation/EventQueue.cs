@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Hyperspace.Benchmarks.Simulation;
 
 /// <summary>
-/// Events in order of virtual time, in milliseconds; those of the same millisecond in the order in which they were
-/// scheduled. Near ones lie in a wheel of one slot per millisecond (a heap of millions would cost most of a run), far ones in a heap.
+/// A queue of events ordered by virtual time in milliseconds. Events in the same millisecond keep their scheduling order. Near events are stored in a timing
+/// wheel with one slot per millisecond, because a heap of millions of events would dominate the run time. Distant events are stored in a heap.
 /// </summary>
 internal sealed class EventQueue<T>
 {
@@ -23,13 +23,13 @@ internal sealed class EventQueue<T>
         }
     }
 
-    /// <summary>Virtual milliseconds since the start.</summary>
+    /// <summary>The virtual milliseconds since the start.</summary>
     public long Now { get; private set; }
 
-    /// <summary>Events that wait.</summary>
+    /// <summary>The number of pending events.</summary>
     public int Count => _near + _far.Count;
 
-    /// <summary>Puts an event at a time; a time that has passed means now.</summary>
+    /// <summary>Schedules an event. An event with a time in the past is scheduled for the current time.</summary>
     public void Schedule(long at, T item)
     {
         at = Math.Max(at, Now);
@@ -45,8 +45,8 @@ internal sealed class EventQueue<T>
     }
 
     /// <summary>
-    /// Takes the next event that is due by <paramref name="until"/> and moves <see cref="Now"/> to its time; false, and <see cref="Now"/>
-    /// at <paramref name="until"/>, when there is none.
+    /// Dequeues the next event that is due by <paramref name="until"/> and advances <see cref="Now"/> to its time. If no event is due, advances
+    /// <see cref="Now"/> to <paramref name="until"/> and returns false.
     /// </summary>
     public bool TryNext(long until, [MaybeNullWhen(false)] out T item)
     {

@@ -5,20 +5,20 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Benchmarks.Simulation;
 
-/// <summary>Identities by number: the same in every run, made once per process.</summary>
+/// <summary>Deterministic peer identities, derived from an index. Each peer ID is computed once per process.</summary>
 internal static class SimulatedPeers
 {
     private static readonly ConcurrentDictionary<int, PeerId> Ids = new();
 
-    /// <summary>The peer id of a number.</summary>
+    /// <summary>Returns the peer ID for an index.</summary>
     public static PeerId Id(int number) => Ids.GetOrAdd(number, static n =>
         {
-            // Key pairs hold locked memory, so only the id stays.
+            // // Key pairs hold locked memory, so only the ID is cached.
             using var keys = Keys(n);
             return keys.PeerId;
         });
 
-    /// <summary>The key pair of a number; the caller disposes it.</summary>
+    /// <summary>Creates the key pair for an index. The caller must dispose it.</summary>
     public static KeyPair Keys(int number)
     {
         var seed = new byte[32];

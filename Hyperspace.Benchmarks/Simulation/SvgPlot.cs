@@ -4,13 +4,13 @@ using System.Text;
 
 namespace Hyperspace.Benchmarks.Simulation;
 
-/// <summary>One line of a panel: a name and its points.</summary>
+/// <summary>One named line in a plot panel, with its points.</summary>
 internal sealed record PlotSeries(string Name, IReadOnlyList<(double X, double Y)> Points);
 
-/// <summary>Lines over one scale, which begins at 0.</summary>
+/// <summary>A plot panel whose lines share a y-axis that starts at 0.</summary>
 internal sealed record PlotPanel(string Title, IReadOnlyList<PlotSeries> Series);
 
-/// <summary>Small line plots side by side as SVG; x is logarithmic.</summary>
+/// <summary>Renders small line plots side by side as SVG, with a logarithmic x-axis.</summary>
 internal static class SvgPlot
 {
     private const int Width = 250;
@@ -21,7 +21,7 @@ internal static class SvgPlot
     private const int Bottom = 62;
     private static readonly string[] Colours = ["#1f6feb", "#d1492e", "#2a9d5c"];
 
-    /// <summary>The SVG; every panel has the points of at least one series.</summary>
+    /// <summary>Renders the panels as an SVG document. Every panel must have at least one series with points.</summary>
     public static string Render(string xLabel, IReadOnlyList<PlotPanel> panels)
     {
         var step = Left + Width + Right;
@@ -43,7 +43,7 @@ internal static class SvgPlot
         return svg.Append("</svg>\n").ToString();
     }
 
-    /// <summary>The least of 1, 2, 4, 6 and 8 times a power of ten that is not below the value: a quarter of it is short.</summary>
+    /// <summary>Rounds a value up to 1, 2, 4, 6 or 8 times a power of ten, so that the tick labels at each quarter are short.</summary>
     internal static double RoundUp(double value)
     {
         if (value <= 0)

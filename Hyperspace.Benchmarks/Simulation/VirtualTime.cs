@@ -1,18 +1,18 @@
 namespace Hyperspace.Benchmarks.Simulation;
 
 /// <summary>
-/// A clock that stands still but for <see cref="Run"/>, with what is to happen in it. As a <see cref="TimeProvider"/> it
-/// fires the timers of code that expects one. For one thread.
+/// A virtual clock with an event queue. Time advances only during <see cref="Run"/>. As a <see cref="TimeProvider"/>, it also fires the timers of the code
+/// under test. This type is not thread-safe.
 /// </summary>
 internal sealed class VirtualTime : TimeProvider
 {
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private readonly EventQueue<Action> _events = new();
 
-    /// <summary>Virtual milliseconds since the start.</summary>
+    /// <summary>The virtual milliseconds since the start.</summary>
     public long Now => _events.Now;
 
-    /// <summary>Events that wait.</summary>
+    /// <summary>The number of pending events.</summary>
     public int Waiting => _events.Count;
 
     /// <inheritdoc/>
@@ -21,13 +21,15 @@ internal sealed class VirtualTime : TimeProvider
     /// <inheritdoc/>
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 
-    /// <summary>Has something done after so many virtual milliseconds.</summary>
+    /// <summary>Schedules an action to run after the given number of virtual milliseconds.</summary>
     public void After(long milliseconds, Action act) => _events.Schedule(Now + milliseconds, act);
 
-    /// <summary>Lets virtual time pass.</summary>
+    /// <summary>Advances virtual time and runs the events that become due.</summary>
     public void Run(long milliseconds) => RunUntil(Now + milliseconds, static () => false);
 
-    /// <summary>Lets virtual time pass until <paramref name="done"/> holds, at most to <paramref name="deadline"/>; says whether it held.</summary>
+    /// <summary>
+    /// Advances virtual time until <paramref name="done"/> returns true or <paramref name="deadline"/> is reached. Returns whether the condition was met.
+    /// </summary>
     public bool RunUntil(long deadline, Func<bool> done)
     {
         while (!done())
@@ -86,7 +88,7 @@ internal sealed class VirtualTime : TimeProvider
 
             time.After((long)Math.Ceiling(wait.TotalMilliseconds), () =>
             {
-                // Changed or disposed since: this shot was called off.
+                // // The timer was changed or disposed after this callback was scheduled.
                 if (setting != _setting)
                 {
                     return;

@@ -6,8 +6,8 @@ using Hyperspace.Tests.Interop;
 namespace Hyperspace.Benchmarks.Speed;
 
 /// <summary>
-/// Gossip between two peers, beside gossip between processes that are libp2p and nothing else: there from the publisher's standard input to the subscriber's
-/// output.
+/// Compares gossip between two full peers with gossip between bare libp2p processes. For the bare processes, latency is measured from the publisher's standard
+/// input to the subscriber's standard output.
 /// </summary>
 internal static class BareGossipFigures
 {
@@ -15,21 +15,21 @@ internal static class BareGossipFigures
     private const int Messages = 1_000;
     private const string Topic = "bench/gossip";
 
-    /// <exception cref="InvalidOperationException">js-libp2p can't be installed.</exception>
+    /// <exception cref="InvalidOperationException">js-libp2p cannot be installed on this machine.</exception>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(CancellationToken cancellationToken)
     {
         if (await NpmFolder.InstallAsync($"libp2p-{Line}") is { } missing)
         {
-            throw new InvalidOperationException($"Gossip is measured beside js-libp2p: {missing}");
+            throw new InvalidOperationException($"The gossip benchmark requires js-libp2p: {missing}");
         }
 
-        // Not Contestant.Js, whose peers read their messages themselves.
+        // // Libp2pImplementation.Js is not used, because its peers consume their messages themselves.
         var start = new ProcessStartInfo("node", ["peer.mjs", "{}"]) { WorkingDirectory = NpmFolder.PathOf($"libp2p-{Line}") };
         var other = new Contestant($"js-libp2p {Line}", () => JsonLinesPeer.StartAsync("js-libp2p", start));
         await using var pair = await PeerPair.StartAsync(cancellationToken);
         using var peers = await GossipFigures.SubscribeAsync(pair.Provider, pair.Caller, cancellationToken);
 
-        // Peers of their own: requests would keep those awake that gossip.
+        // // Use separate peers for the HTTP requests, which would otherwise keep the gossiping peers awake.
         await using var others = await PeerPair.StartAsync(cancellationToken);
         await using var js = await other.StartAsync(2);
         await using var bare = await Contestant.Hyperspace.StartAsync(2);
@@ -49,10 +49,10 @@ internal static class BareGossipFigures
         return
         [
             Of("gossip between two peers, 256 B at 20/s, p50", 1, 0.5, 0.25),
-            Of("the same, p99", 1, 0.99, 0.5),
-            Of("part of it: gossip without API and actors (hyperspace net), p50", 2, 0.5),
-            Of("the same, p99", 2, 0.99),
-            Of("HTTP alone (/readyz) at that pace, p50", 3, 0.5),
+            Of("gossip between two peers, 256 B at 20/s, p99", 1, 0.99, 0.5),
+            Of("breakdown: gossip without API and actors (hyperspace net), p50", 2, 0.5),
+            Of("breakdown: gossip without API and actors (hyperspace net), p99", 2, 0.99),
+            Of("HTTP only (/readyz) at the same rate, p50", 3, 0.5),
         ];
     }
 
@@ -64,7 +64,7 @@ internal static class BareGossipFigures
 
     private static async Task SendAsync(PeerGroup pair, string dataField, int number, CancellationToken cancellationToken)
     {
-        // No UTF-8, so that both tell it in base64.
+        // // The payload is invalid UTF-8, so both implementations print it as base64.
         var data = new byte[256];
         BitConverter.TryWriteBytes(data, ~number);
         await pair[1].CallAsync("publish", new Dictionary<string, object> { ["topic"] = Topic, [dataField] = data });

@@ -4,13 +4,13 @@ using ModelContextProtocol.Server;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>An MCP server over stdio whose only tool gives back its text.</summary>
+/// <summary>An MCP server over stdio with a single tool that returns its input text.</summary>
 internal static class EchoServer
 {
-    /// <summary>Its name among this program's servers, and that of its tool.</summary>
+    /// <summary>The name of the server in the <c>speed server</c> command, and the name of its tool.</summary>
     public const string Name = "echo";
 
-    /// <summary>Starts one as an MCP client does.</summary>
+    /// <summary>Starts an echo server and connects an MCP client to it.</summary>
     public static Task<McpClient> ConnectAsync(CancellationToken cancellationToken) =>
         McpClient.CreateAsync(
             new StdioClientTransport(
@@ -24,29 +24,29 @@ internal static class EchoServer
             cancellationToken: cancellationToken
         );
 
-    /// <summary>Calls its tool, here or behind a proxy, and checks the answer.</summary>
+    /// <summary>Calls the echo tool, directly or through a proxy, and verifies the response.</summary>
     public static async Task CallAsync(McpClient client, int number, CancellationToken cancellationToken)
     {
         var answer = await client.CallToolAsync(Name, new Dictionary<string, object?> { ["text"] = Text(number) }, cancellationToken: cancellationToken);
         Check(number, answer.Content.OfType<TextContentBlock>().FirstOrDefault()?.Text);
     }
 
-    /// <summary>What call <paramref name="number"/> sends.</summary>
+    /// <summary>Returns the text to send in call <paramref name="number"/>.</summary>
     public static string Text(int number) => $"A quick brown fox jumps over lazy dog {number}.";
 
-    /// <exception cref="InvalidOperationException">The answer is not what call <paramref name="number"/> sent.</exception>
+    /// <exception cref="InvalidOperationException">The response differs from the text sent in call <paramref name="number"/>.</exception>
     public static void Check(int number, string? answer)
     {
         if (answer != Text(number))
         {
-            throw new InvalidOperationException($"The echo of '{Text(number)}' was '{answer}'.");
+            throw new InvalidOperationException($"Unexpected echo: expected '{Text(number)}', but received '{answer}'.");
         }
     }
 
-    /// <summary>Serves until the input ends.</summary>
+    /// <summary>Serves requests until standard input closes.</summary>
     public static async Task RunAsync(CancellationToken cancellationToken)
     {
-        var echo = McpServerTool.Create((string text) => text, new McpServerToolCreateOptions { Name = Name, Description = "Gives back the text." });
+        var echo = McpServerTool.Create((string text) => text, new McpServerToolCreateOptions { Name = Name, Description = "Returns the input text." });
         await using var transport = new StdioServerTransport(Name);
         await using var server = McpServer.Create(transport, new McpServerOptions { ToolCollection = [echo] });
         await server.RunAsync(cancellationToken);

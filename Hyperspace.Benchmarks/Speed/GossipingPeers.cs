@@ -7,15 +7,15 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>Peers in this process that are connected to one peer and gossip with it.</summary>
+/// <summary>A group of in-process peers that connect to one peer and gossip with it.</summary>
 internal sealed class GossipingPeers : IAsyncDisposable
 {
     private readonly List<(Libp2pSwitch Network, GossipSubService Gossip, KeyPair Keys)> _peers = [];
 
-    /// <summary>The gossip of one of them.</summary>
+    /// <summary>The gossip service of the peer with the given index.</summary>
     public GossipSubService this[int i] => _peers[i].Gossip;
 
-    /// <summary>How many of them are connected still: a peer closes connections beyond its limit when they are 20 s old.</summary>
+    /// <summary>The number of peers that are still connected. A peer closes connections beyond its limit once they are 20 s old.</summary>
     public int Connected => _peers.Count(peer => peer.Network.ConnectedPeers.Count > 0);
 
     public static async Task<GossipingPeers> ConnectAsync(string address, int count, CancellationToken cancellationToken)
@@ -24,7 +24,7 @@ internal sealed class GossipingPeers : IAsyncDisposable
         var clock = Stopwatch.StartNew();
         for (var i = 0; i < count; i++)
         {
-            // A peer refuses newcomers that come faster.
+            // // A peer rejects inbound connections that arrive faster than this rate.
             var early = TimeSpan.FromSeconds((double)i / SwitchLimits.InboundUpgradesPerSecond) - clock.Elapsed;
             if (early > TimeSpan.Zero)
             {

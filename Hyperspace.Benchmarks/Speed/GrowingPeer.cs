@@ -2,11 +2,11 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>The peer whose growth is measured, and one whose tools it calls.</summary>
-/// <param name="Pair">Both; the caller is measured.</param>
-/// <param name="Local">A tool of its own.</param>
-/// <param name="Remote">A free one of the provider.</param>
-/// <param name="Paid">A priced one of the provider.</param>
+/// <summary>The peer whose scalability is measured, and a provider whose tools it calls.</summary>
+/// <param name="Pair">Both peers. The caller is the peer under test.</param>
+/// <param name="Local">The ID of a local tool.</param>
+/// <param name="Remote">The ID of a free tool on the provider.</param>
+/// <param name="Paid">The ID of a paid tool on the provider.</param>
 internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, string Paid) : IAsyncDisposable
 {
     private const int PaidOfEach = 30;
@@ -14,10 +14,10 @@ internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, s
     private static readonly TimeSpan Idle = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan Sessions = TimeSpan.FromSeconds(1);
 
-    /// <summary>What is measured, each within ten seconds: connections beyond 768 are closed when they are twenty seconds old.</summary>
+    /// <summary>The measurements. Each finishes within ten seconds, because a peer closes connections beyond 768 once they are 20 seconds old.</summary>
     public IReadOnlyList<Func<CancellationToken, Task<IReadOnlyList<Figure>>>> Parts => [IdleAsync, CallsAsync, LoadAsync, GossipAsync];
 
-    /// <summary>Starts both, and has them compile what will be measured.</summary>
+    /// <summary>Starts both peers and warms up the code that will be measured.</summary>
     public static async Task<GrowingPeer> StartAsync(CancellationToken cancellationToken)
     {
         var pair = await PeerPair.StartAsync(cancellationToken);
@@ -31,7 +31,7 @@ internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, s
         await subject.LoadAsync(cancellationToken);
         await subject.GossipAsync(cancellationToken);
 
-        // Asking has the ledger take over the payments, which it would do while the peer is to be idle.
+        // // This query makes the ledger process the payments now. Otherwise it would process them during the idle measurement.
         await pair.Caller.Api.CallAsync("ledger.balances", cancellationToken: cancellationToken);
         await CapabilityFigures.QuietAsync(pair.Caller, cancellationToken);
         return subject;
@@ -45,7 +45,7 @@ internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, s
         await Task.Delay(Idle, cancellationToken);
         return
         [
-            new Figure("processor time when idle, in a second", (LoopScenario.ProcessorMs(Pair.Caller) - before) / Idle.TotalSeconds, "ms"),
+            new Figure("idle CPU time per second", (LoopScenario.ProcessorMs(Pair.Caller) - before) / Idle.TotalSeconds, "ms"),
             new Figure("working set", LoopScenario.WorkingSetMiB(Pair.Caller), "MiB"),
         ];
     }
@@ -63,8 +63,8 @@ internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, s
         var (_, processorMs) = await LoopScenario.SessionsPerSecondAsync(Pair.Caller, 16, Sessions, cancellationToken);
         return
         [
-            new Figure("session begin + end, one at a time", alone, "/s"),
-            new Figure("the peer's processor time for a session, 16 at once", processorMs, "ms"),
+            new Figure("session begin + end, sequential", alone, "/s"),
+            new Figure("peer CPU time per session, 16 concurrent", processorMs, "ms"),
             await LoopScenario.PaidPerSecondAsync(Pair.Caller, Paid, PaidOfEach, cancellationToken),
         ];
     }
@@ -73,6 +73,6 @@ internal sealed record GrowingPeer(PeerPair Pair, string Local, string Remote, s
     {
         using var gossip = await GossipFigures.SubscribeAsync(Pair.Provider, Pair.Caller, cancellationToken);
         var latencies = (await GossipFigures.InTurnsAsync([number => gossip.SendAsync(number, cancellationToken)], cancellationToken, GossipMessages))[0];
-        return [new Figure("gossip to it, p50", latencies.Percentile(0.5), "ms"), new Figure("gossip to it, p99", latencies.Percentile(0.99), "ms")];
+        return [new Figure("inbound gossip, p50", latencies.Percentile(0.5), "ms"), new Figure("inbound gossip, p99", latencies.Percentile(0.99), "ms")];
     }
 }

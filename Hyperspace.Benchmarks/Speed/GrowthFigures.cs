@@ -8,8 +8,8 @@ using Hyperspace.Benchmarks.Payments;
 namespace Hyperspace.Benchmarks.Speed;
 
 /// <summary>
-/// The figures of a peer with more and more peers connected, and with more and more tools known. Each point has new processes that are warmed up alike: an
-/// older one would have compiled more, and kept more.
+/// Measures how a peer's performance changes with the number of connected peers and known tools. Each data point uses new processes with the same warm-up,
+/// because an older process would have more optimized code and more stored data.
 /// </summary>
 internal static class GrowthFigures
 {
@@ -19,11 +19,11 @@ internal static class GrowthFigures
     private static readonly int[] Connected = [10, 100, 1_000];
     private static readonly int[] Known = [100, 10_000, 100_000];
 
-    // Newcomers are identified, and asked what they hold.
+    // // Gives the peer time to identify its new neighbors and query their records.
     private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Sales = TimeSpan.FromSeconds(4);
 
-    /// <summary>Calls, sessions, gossip, and what an idle peer costs, by peers.</summary>
+    /// <summary>Measures calls, sessions, gossip and idle cost for each number of connected peers.</summary>
     public static Task<IReadOnlyList<Figure>> ByPeersAsync(Action<string> tell, CancellationToken cancellationToken) =>
         AtEachAsync(Connected, "connected peers", tell, async count =>
         {
@@ -31,14 +31,14 @@ internal static class GrowthFigures
             var figures = new List<Figure>();
             foreach (var measureAsync in subject.Parts)
             {
-                // The provider is connected, too.
+                // // The provider counts as one connected peer.
                 figures.AddRange(await AmongAsync(subject.Pair.Caller.Listen, count - 1, () => measureAsync(cancellationToken), cancellationToken));
             }
 
             return figures;
         });
 
-    /// <summary>The same by tools, and the start of a peer that has kept them.</summary>
+    /// <summary>Measures calls, sessions, gossip, idle cost and restart time for each number of known tools.</summary>
     public static Task<IReadOnlyList<Figure>> ByToolsAsync(Action<string> tell, CancellationToken cancellationToken) =>
         AtEachAsync(Known, "known tools", tell, async count =>
         {
@@ -51,10 +51,10 @@ internal static class GrowthFigures
             }
 
             await subject.Pair.RestartCallerAsync(cancellationToken);
-            return [.. figures, new Figure("start to ready, with what it has kept", subject.Pair.Caller.StartUp.TotalMilliseconds, "ms")];
+            return [.. figures, new Figure("startup time, existing data directory", subject.Pair.Caller.StartUp.TotalMilliseconds, "ms")];
         });
 
-    /// <summary>What a sale to an mppx client costs, by peers and by tools.</summary>
+    /// <summary>Measures the cost of a sale to an mppx client for each number of connected peers and known tools.</summary>
     public static async Task<IReadOnlyList<Figure>> OfSalesAsync(Action<string> tell, CancellationToken cancellationToken)
     {
         var byPeers = await AtEachAsync(Connected, "connected peers", tell, async count =>
@@ -75,11 +75,13 @@ internal static class GrowthFigures
         async Task<IReadOnlyList<Figure>> SellAsync(ShopFigures shop)
         {
             var sold = await shop.SellAsync(SalesAtOnce, Sales, cancellationToken);
-            return [new Figure("/pay, 8 at once, processor time", sold["processorMs"]!.GetValue<double>(), "ms")];
+            return [new Figure("/pay, 8 concurrent, CPU time", sold["processorMs"]!.GetValue<double>(), "ms")];
         }
     }
 
-    /// <summary>One stream, by peers. It is served by <c>hyperspace net</c>, which knows no tools.</summary>
+    /// <summary>
+    /// Measures single-stream throughput for each number of connected peers. The stream is served by <c>hyperspace net</c>, which has no tool registry.
+    /// </summary>
     public static Task<IReadOnlyList<Figure>> OfStreamAsync(Action<string> tell, CancellationToken cancellationToken) =>
         AtEachAsync(Connected, "connected peers", tell, async count =>
         {
@@ -89,7 +91,9 @@ internal static class GrowthFigures
             return await AmongAsync($"{peers[1].Addresses[0]}", count - 1, () => StreamAsync(peers), cancellationToken);
         });
 
-    /// <summary>Calls with keys in a session whose oldest answers give way, beside the same calls of a new session.</summary>
+    /// <summary>
+    /// Measures calls with idempotency keys in a session that is evicting its oldest cached results, compared with the same calls in a new session.
+    /// </summary>
     public static async Task<IReadOnlyList<Figure>> OfSessionAsync(CancellationToken cancellationToken)
     {
         await using var pair = await PeerPair.StartAsync(cancellationToken);
@@ -109,7 +113,7 @@ internal static class GrowthFigures
 
         await MedianAsync(PeerPair.CallsInSession - StepsMeasured);
         var (late, early) = (await MedianAsync(StepsMeasured), await MedianAsync(StepsMeasured));
-        return [new Figure("tool.invoke, local, with a key and 500 characters, after 8,000 calls of its session, p50", late, "ms", early, "a new session")];
+        return [new Figure("tool.invoke, local, with an idempotency key and 500 characters, after 8,000 calls in the session, p50", late, "ms", early, "new session")];
     }
 
     private static async Task<IReadOnlyList<Figure>> StreamAsync(PeerGroup peers)
@@ -121,10 +125,13 @@ internal static class GrowthFigures
             down.Add(await PairScenario.PerfAsync(peers, 0, PairScenario.Bytes, "downloadMs"));
         }
 
-        return [new Figure("one stream, up", Comparison.Median(up), "MiB/s"), new Figure("one stream, down", Comparison.Median(down), "MiB/s")];
+        return [new Figure("one stream, upload", Comparison.Median(up), "MiB/s"), new Figure("one stream, download", Comparison.Median(down), "MiB/s")];
     }
 
-    /// <summary>Measures while so many neighbours are connected to an address. A figure's name tells when some were gone by its end.</summary>
+    /// <summary>
+    /// Runs a measurement while the given number of neighbors are connected to an address. If any neighbors disconnected, the count is added to each figure's
+    /// name.
+    /// </summary>
     private static async Task<IReadOnlyList<Figure>> AmongAsync(
         string address,
         int count,
@@ -136,10 +143,10 @@ internal static class GrowthFigures
         await Task.Delay(Settle, cancellationToken);
         var figures = await measureAsync();
         var gone = count - neighbours.Connected;
-        return gone == 0 ? figures : [.. figures.Select(figure => figure with { Name = $"{figure.Name} ({gone} were gone by its end)" })];
+        return gone == 0 ? figures : [.. figures.Select(figure => figure with { Name = $"{figure.Name} ({gone} peers disconnected before the end)" })];
     }
 
-    /// <summary>The figures at each count, beside the same ones at the first.</summary>
+    /// <summary>Runs a measurement at each count, using the results at the first count as the baseline.</summary>
     private static async Task<IReadOnlyList<Figure>> AtEachAsync(
         int[] counts,
         string of,

@@ -12,14 +12,14 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>Has a peer know many tools of others, by signed records that a neighbour gossips.</summary>
+/// <summary>Loads a peer with many remote tools by gossiping signed capability records from a neighbor.</summary>
 internal static class KnownTools
 {
     private const int ToolsInRecord = 100;
     private const int RecordsAtOnce = 20;
 
-    /// <summary>Ends when the peer has taken in so many tools, and has no more to do with them.</summary>
-    /// <exception cref="InvalidOperationException">It does not find them.</exception>
+    /// <summary>Publishes the given number of tools, and waits until the peer has finished processing them.</summary>
+    /// <exception cref="InvalidOperationException">The peer cannot discover the tools.</exception>
     public static async Task TellAsync(ChildPeer peer, int count, CancellationToken cancellationToken)
     {
         await using var neighbours = await GossipingPeers.ConnectAsync(peer.Listen, 1, cancellationToken);
@@ -49,14 +49,14 @@ internal static class KnownTools
 
     private static async Task CheckAsync(ChildPeer peer, IReadOnlyList<ToolDefinition> tools, CancellationToken cancellationToken)
     {
-        // One of every tenth record, and the last.
+        // // Check one tool from every tenth record, and the last tool.
         foreach (var tool in tools.Where((_, i) => i % (10 * ToolsInRecord) == 0).Append(tools[^1]))
         {
             var query = new JsonObject { ["query"] = tool.Name, ["timeoutMs"] = 100 };
             var found = await peer.Api.CallAsync("tool.discover", query, cancellationToken);
             if (!found!.AsArray().Any(t => t!["name"]!.GetValue<string>() == tool.Name))
             {
-                throw new InvalidOperationException($"The record of {tool.Name} did not arrive.");
+                throw new InvalidOperationException($"The capability record for {tool.Name} did not arrive.");
             }
         }
     }

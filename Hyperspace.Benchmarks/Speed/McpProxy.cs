@@ -6,13 +6,15 @@ using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>The least that a program between an agent and a tool can do: takes MCP over HTTP, and hands each call to the echo server behind it.</summary>
+/// <summary>
+/// A minimal MCP proxy, used as a baseline for any program between an agent and a tool. It accepts MCP over HTTP and forwards each call to the echo server.
+/// </summary>
 internal static class McpProxy
 {
-    /// <summary>Its name among this program's servers.</summary>
+    /// <summary>The name of the server in the <c>speed server</c> command.</summary>
     public const string Name = "proxy";
 
-    /// <summary>Serves until the input ends.</summary>
+    /// <summary>Serves requests until standard input closes.</summary>
     public static async Task RunAsync(CancellationToken cancellationToken)
     {
         await using var behind = await EchoServer.ConnectAsync(cancellationToken);

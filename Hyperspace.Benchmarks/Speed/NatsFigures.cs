@@ -7,14 +7,14 @@ using NATS.Client.Core;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>A remote call of a tool that costs next to nothing, beside request and reply through <c>nats-server</c> with the same bytes.</summary>
+/// <summary>Compares a remote call to a trivial tool with a request-reply exchange of the same bytes through <c>nats-server</c>.</summary>
 internal static partial class NatsFigures
 {
-    /// <summary>The name of who answers among this program's servers.</summary>
+    /// <summary>The name of the NATS responder in the <c>speed server</c> command.</summary>
     public const string Replier = "nats-replier";
 
     private const string Subject = "search";
-    private const string Beside = "request and reply through nats-server";
+    private const string Beside = "request-reply through nats-server";
 
     /// <exception cref="InvalidOperationException"><c>nats-server</c> is not installed.</exception>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(CancellationToken cancellationToken)
@@ -36,7 +36,7 @@ internal static partial class NatsFigures
                         var reply = await client.RequestAsync<string, string>(Subject, Query(number).ToJsonString(), cancellationToken: cancellationToken);
                         if (reply.Data != answer)
                         {
-                            throw new InvalidOperationException($"NATS gave another answer: {reply.Data}");
+                            throw new InvalidOperationException($"NATS returned an unexpected reply: {reply.Data}");
                         }
                     },
                     _ => pair.AskGuardAsync(cancellationToken),
@@ -47,7 +47,7 @@ internal static partial class NatsFigures
             return
             [
                 new Figure("tool.invoke, remote, free, p50", P50(0), "ms", P50(1), Beside, RatioAtMost: 3),
-                new Figure("part of it: guard.check, p50", P50(2), "ms", P50(1), Beside),
+                new Figure("breakdown: guard.check, p50", P50(2), "ms", P50(1), Beside),
             ];
         }
         finally
@@ -57,13 +57,13 @@ internal static partial class NatsFigures
         }
     }
 
-    /// <summary>Answers each request with the same text until the input ends.</summary>
+    /// <summary>Replies to every request with the same text until standard input closes.</summary>
     public static async Task ReplyAsync(string url, string answer, CancellationToken cancellationToken)
     {
         await using var client = new NatsConnection(new NatsOpts { Url = url });
         await using var requests = await client.SubscribeCoreAsync<string>(Subject, cancellationToken: cancellationToken);
 
-        // The server has the subscription once it has answered.
+        // // The server has registered the subscription once it responds to the ping.
         await client.PingAsync(cancellationToken);
         var replying = Task.Run(
             async () =>
@@ -91,7 +91,8 @@ internal static partial class NatsFigures
         catch (Win32Exception e)
         {
             throw new InvalidOperationException(
-                $"nats-server, which calls are measured beside, cannot be started ({e.Message}): install it, on Debian with 'apt-get install nats-server'.",
+                $"Cannot start nats-server, which is the baseline for this benchmark ({e.Message}). Install it first. "
+                    + $"On Debian, run 'apt-get install nats-server'.",
                 e
             );
         }
@@ -103,13 +104,13 @@ internal static partial class NatsFigures
         {
             if (ListeningAt().Match(line) is { Success: true } match)
             {
-                // What it writes later must find a reader.
+                // // Keep draining standard error so that the server does not block.
                 _ = server.StandardError.ReadToEndAsync(CancellationToken.None);
                 return "nats://" + match.Groups["address"].Value;
             }
         }
 
-        throw new InvalidOperationException("nats-server ended before it listened.");
+        throw new InvalidOperationException("nats-server exited before it started listening.");
     }
 
     [GeneratedRegex(@"Listening for client connections on (?<address>\S+)")]

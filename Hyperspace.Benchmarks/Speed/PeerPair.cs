@@ -4,10 +4,10 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>Two peers in processes of their own, of which one calls, and the session that it calls in.</summary>
+/// <summary>A provider and a caller in separate processes, and the session that the caller uses.</summary>
 internal sealed class PeerPair : IAsyncDisposable
 {
-    /// <summary>Calls before the next session begins: a session keeps 10,000 steps.</summary>
+    /// <summary>The number of calls after which a new session begins. A session stores at most 10,000 steps.</summary>
     public const int CallsInSession = 9_000;
 
     private readonly DirectoryInfo _directory;
@@ -23,8 +23,8 @@ internal sealed class PeerPair : IAsyncDisposable
 
     public ChildPeer Caller { get; private set; }
 
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <param name="environment">Variables of both processes.</param>
+    /// <param name="cancellationToken">Cancels the startup.</param>
+    /// <param name="environment">The environment variables for both processes.</param>
     public static async Task<PeerPair> StartAsync(CancellationToken cancellationToken, IReadOnlyDictionary<string, string>? environment = null)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-speed-");
@@ -37,17 +37,17 @@ internal sealed class PeerPair : IAsyncDisposable
         return pair;
     }
 
-    /// <summary>Stops the caller, and starts it again with what it has kept.</summary>
+    /// <summary>Restarts the caller with its existing data directory.</summary>
     public async Task RestartCallerAsync(CancellationToken cancellationToken)
     {
         await Caller.DisposeAsync();
         Caller = await ChildPeer.StartAsync(_ofCaller, cancellationToken);
     }
 
-    /// <summary>The least that an agent can ask of the caller: HTTP, and nothing behind it.</summary>
+    /// <summary>Sends the cheapest possible request to the caller, which involves only HTTP.</summary>
     public Task AskIfReadyAsync(CancellationToken cancellationToken) => _http.GetStringAsync(new Uri(Caller.ApiUrl, "readyz"), cancellationToken);
 
-    /// <summary>The least that asks the session: JSON-RPC and an actor, but no journal and no tool.</summary>
+    /// <summary>Sends the cheapest request that reaches the session. It involves JSON-RPC and an actor, but no journal or tool.</summary>
     public Task AskGuardAsync(CancellationToken cancellationToken)
     {
         var check = new JsonObject
@@ -59,7 +59,7 @@ internal sealed class PeerPair : IAsyncDisposable
         return Caller.Api.CallAsync("guard.check", check, cancellationToken);
     }
 
-    /// <summary>Registers a tool that searches one page, at either peer; the caller can call it then.</summary>
+    /// <summary>Registers a tool that searches one page on either peer, and waits until the caller has discovered it.</summary>
     public async Task<string> RegisterSearchAsync(ChildPeer peer, CancellationToken cancellationToken, decimal price = 0)
     {
         var documents = _directory.CreateSubdirectory("documents").FullName;
@@ -69,7 +69,7 @@ internal sealed class PeerPair : IAsyncDisposable
         return tool;
     }
 
-    /// <summary>Registers the echo server, at either peer; the caller can call it then.</summary>
+    /// <summary>Registers the echo server on either peer, and waits until the caller has discovered its tool.</summary>
     public async Task<string> RegisterEchoAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         var registration = new JsonObject
@@ -85,7 +85,7 @@ internal sealed class PeerPair : IAsyncDisposable
         return tool;
     }
 
-    /// <summary>Calls a tool and gives its answer; with an idempotency key as the SDKs do.</summary>
+    /// <summary>Calls a tool and returns its result. Optionally sends an idempotency key, as the SDKs do.</summary>
     /// <exception cref="InvalidOperationException">The tool failed.</exception>
     public async Task<string> CallAsync(string tool, JsonObject parameters, CancellationToken cancellationToken, bool hasKey = false)
     {

@@ -6,7 +6,7 @@ using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>Calls of a stdio server's tool through peers beside the same calls through a proxy, and the parts that they are made of.</summary>
+/// <summary>Compares calls to a stdio server's tool through peers with the same calls through an MCP proxy, and breaks down their latency.</summary>
 internal static class ProxyFigures
 {
     private const string Beside = "MCP proxy";
@@ -45,15 +45,15 @@ internal static class ProxyFigures
         double P99(int kind) => latencies[kind].Percentile(0.99);
         return
         [
-            new Figure("tool.invoke, local, free, of a stdio server, p50", P50(0), "ms", P50(2), Beside, RatioAtMost: 1),
-            new Figure("the same, p99", P99(0), "ms", P99(2), Beside, RatioAtMost: 1),
-            new Figure("tool.invoke, remote, free, of a stdio server, p50", P50(1), "ms", P50(2), Beside, RatioAtMost: 1),
-            new Figure("the same, p99", P99(1), "ms", P99(2), Beside, RatioAtMost: 1),
-            new Figure("tool.invoke, local, with an idempotency key as the SDKs send it, p50", P50(7), "ms", P50(2), Beside),
-            new Figure("call_tool at the peer's /mcp, local, by the proxy's client, p50", P50(3), "ms", P50(2), Beside),
-            new Figure("part of each: the stdio server itself, p50", P50(4), "ms", P50(2), Beside),
-            new Figure("part of tool.invoke: HTTP alone (/readyz), p50", P50(5), "ms", P50(2), Beside),
-            new Figure("part of tool.invoke: HTTP, JSON-RPC and a question to the session (guard.check), p50", P50(6), "ms", P50(2), Beside),
+            new Figure("tool.invoke, local, free, stdio server, p50", P50(0), "ms", P50(2), Beside, RatioAtMost: 1),
+            new Figure("tool.invoke, local, free, stdio server, p99", P99(0), "ms", P99(2), Beside, RatioAtMost: 1),
+            new Figure("tool.invoke, remote, free, stdio server, p50", P50(1), "ms", P50(2), Beside, RatioAtMost: 1),
+            new Figure("tool.invoke, remote, free, stdio server, p99", P99(1), "ms", P99(2), Beside, RatioAtMost: 1),
+            new Figure("tool.invoke, local, with an idempotency key (as sent by the SDKs), p50", P50(7), "ms", P50(2), Beside),
+            new Figure("call_tool on the peer's /mcp, local, same client as for the proxy, p50", P50(3), "ms", P50(2), Beside),
+            new Figure("breakdown of all calls: stdio server only, p50", P50(4), "ms", P50(2), Beside),
+            new Figure("breakdown of tool.invoke: HTTP only (/readyz), p50", P50(5), "ms", P50(2), Beside),
+            new Figure("breakdown of tool.invoke: HTTP, JSON-RPC and a session request (guard.check), p50", P50(6), "ms", P50(2), Beside),
         ];
     }
 

@@ -7,12 +7,12 @@ using System.Security.Cryptography;
 namespace Hyperspace.Benchmarks.Speed;
 
 /// <summary>
-/// TCP with ChaCha20-Poly1305 and nothing else: no handshake, no streams, one frame after the other. Each side names how many bytes it will send, and
-/// is read to the end.
+/// A baseline transport that consists only of TCP and sequential ChaCha20-Poly1305 frames, without a handshake or streams. The byte count for each direction is
+/// sent in advance, and each side reads all bytes.
 /// </summary>
 internal sealed class SealedTcp : IDisposable
 {
-    /// <summary>Its name among this program's servers.</summary>
+    /// <summary>The name of the server in the <c>speed server</c> command.</summary>
     public const string Name = "sealed-tcp";
 
     private const int TagBytes = 16;
@@ -41,7 +41,7 @@ internal sealed class SealedTcp : IDisposable
         return new SealedTcp(socket);
     }
 
-    /// <summary>Takes one connection, and does what it asks until the input ends.</summary>
+    /// <summary>Accepts one connection and serves its requests until standard input closes.</summary>
     public static async Task ServeAsync(CancellationToken cancellationToken)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -63,7 +63,7 @@ internal sealed class SealedTcp : IDisposable
         await serving;
     }
 
-    /// <summary>Sends so many bytes and then receives so many; the last of these says that all were read.</summary>
+    /// <summary>Uploads and then downloads the given numbers of bytes. The last downloaded byte confirms that the whole upload was read.</summary>
     public async Task ExchangeAsync(long upload, long download, CancellationToken cancellationToken)
     {
         var request = new byte[2 * sizeof(long)];
@@ -105,7 +105,7 @@ internal sealed class SealedTcp : IDisposable
         }
     }
 
-    // Both sides take turns, so that one count serves both directions.
+    // // The two sides never send at the same time, so one counter serves both directions.
     private ReadOnlySpan<byte> NextNonce()
     {
         BinaryPrimitives.WriteInt64LittleEndian(_nonce.AsSpan(4), _frames++);

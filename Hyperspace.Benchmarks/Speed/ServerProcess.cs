@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>One of this program's own servers in a process of its own; it ends when it is disposed, with what it started.</summary>
+/// <summary>One of the benchmark's own servers, running in a separate process. Disposing it stops the process and its children.</summary>
 internal sealed class ServerProcess : IAsyncDisposable
 {
     private readonly Process _process;
@@ -13,20 +13,20 @@ internal sealed class ServerProcess : IAsyncDisposable
         Address = address;
     }
 
-    /// <summary>The first line that it printed: where it can be reached.</summary>
+    /// <summary>The server's address, which is the first line that it printed.</summary>
     public string Address { get; }
 
     /// <summary>
-    /// The environment of such a process: the runtime's usual settings, not those of this program, which are a peer's.
+    /// The environment variables for server processes. They restore the runtime's default settings, because this program uses the settings of a peer.
     /// </summary>
     public static IReadOnlyDictionary<string, string> Environment { get; } = new Dictionary<string, string> { ["DOTNET_TieredPGO"] = "1" };
 
-    /// <summary>What comes behind <c>dotnet</c> to run a server.</summary>
+    /// <summary>Returns the <c>dotnet</c> arguments that run a server.</summary>
     public static IReadOnlyList<string> Arguments(string name, params IEnumerable<string> arguments) =>
         [typeof(ServerProcess).Assembly.Location, "speed", "server", name, .. arguments];
 
     /// <summary>Starts a server and waits until it is ready.</summary>
-    /// <exception cref="InvalidOperationException">It ended before.</exception>
+    /// <exception cref="InvalidOperationException">The server exited before it was ready.</exception>
     public static async Task<ServerProcess> StartAsync(string name, IEnumerable<string> arguments, CancellationToken cancellationToken)
     {
         var start = new ProcessStartInfo("dotnet", Arguments(name, arguments)) { RedirectStandardInput = true, RedirectStandardOutput = true };
@@ -38,10 +38,10 @@ internal sealed class ServerProcess : IAsyncDisposable
         var process = Process.Start(start)!;
         return await process.StandardOutput.ReadLineAsync(cancellationToken) is { } address
             ? new ServerProcess(process, address)
-            : throw new InvalidOperationException($"The server '{name}' ended before it was ready.");
+            : throw new InvalidOperationException($"The server '{name}' exited before it was ready.");
     }
 
-    /// <summary>For a server: tells where it is reached, and waits until nobody needs it.</summary>
+    /// <summary>Prints the server's address and waits until standard input closes. Called in the server process.</summary>
     public static async Task ReadyAsync(string address, CancellationToken cancellationToken)
     {
         Console.Out.WriteLine(address);

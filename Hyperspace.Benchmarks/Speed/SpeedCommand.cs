@@ -2,20 +2,20 @@ using System.CommandLine;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary><c>speed</c>: what a call through a peer costs beside what it could cost, and how that grows.</summary>
+/// <summary>The <c>speed</c> command, which compares the cost of a call through a peer with minimal baselines and measures how that cost scales.</summary>
 internal static class SpeedCommand
 {
     public static Command Create(Option<bool> json)
     {
         var only = new Option<string[]>("--only")
         {
-            Description = $"Parts to measure: {string.Join(", ", SpeedScenario.PartNames)}; may be repeated (default all).",
+            Description = $"The parts to measure: {string.Join(", ", SpeedScenario.PartNames)}. Can be repeated (default: all).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong([.. SpeedScenario.PartNames]);
         var command = new Command(
             "speed",
-            "Free calls beside an MCP proxy and nats-server, gossip beside js-libp2p, one stream beside encrypted TCP, "
-                + "and all with many peers connected and many tools known; each figure with its bar."
+            "Compare free calls with an MCP proxy and nats-server, gossip with js-libp2p, and one stream with encrypted TCP. "
+                + "Repeat with many connected peers and known tools. Show each result with its target."
         )
         {
             only,
@@ -36,12 +36,12 @@ internal static class SpeedCommand
         return command;
     }
 
-    /// <summary>What the benchmark runs as processes of their own.</summary>
+    /// <summary>Creates the hidden command that runs the benchmark's servers in separate processes.</summary>
     private static Command ServerCommand()
     {
         var name = new Argument<string>("name").AcceptOnlyFromAmong(EchoServer.Name, McpProxy.Name, NatsFigures.Replier, SealedTcp.Name);
         var arguments = new Argument<string[]>("arguments") { Arity = ArgumentArity.ZeroOrMore };
-        var command = new Command("server", "Runs one of the servers that are measured, until its input ends.") { name, arguments };
+        var command = new Command("server", "Run one of the benchmark's servers until standard input closes.") { name, arguments };
         command.Hidden = true;
         command.SetAction(
             async (parsed, cancellationToken) =>

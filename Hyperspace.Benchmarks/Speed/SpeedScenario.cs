@@ -2,7 +2,7 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>Our figures beside those of software that does only the one thing, in turns in one run.</summary>
+/// <summary>Compares Hyperspace with single-purpose software, alternating between them in one run.</summary>
 internal static class SpeedScenario
 {
     private static readonly (string Name, Func<Action<string>, CancellationToken, Task<IReadOnlyList<Figure>>> RunAsync)[] Parts =
@@ -18,12 +18,12 @@ internal static class SpeedScenario
         ("growth-session", (_, cancellationToken) => GrowthFigures.OfSessionAsync(cancellationToken)),
     ];
 
-    /// <summary>Names of the parts, in their order.</summary>
+    /// <summary>The names of the parts, in execution order.</summary>
     public static IEnumerable<string> PartNames => Parts.Select(p => p.Name);
 
-    /// <param name="only">Parts to run; none runs all.</param>
-    /// <param name="tell">Progress.</param>
-    /// <param name="cancellationToken">Gives up; every process ends.</param>
+    /// <param name="only">The parts to run, or an empty collection for all parts.</param>
+    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="cancellationToken">Cancels the benchmark and stops all of its processes.</param>
     public static async Task<LoopReport> RunAsync(IReadOnlyCollection<string> only, Action<string> tell, CancellationToken cancellationToken)
     {
         var figures = new List<Figure>();

@@ -4,7 +4,7 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>One libp2p stream beside encrypted TCP, each between two processes.</summary>
+/// <summary>Compares the throughput of one libp2p stream with encrypted TCP, each between two processes.</summary>
 internal static class StreamFigures
 {
     private const int Warmup = 2;
@@ -48,7 +48,7 @@ internal static class StreamFigures
                 "TCP with ChaCha20-Poly1305",
                 RatioAtLeast: Least
             );
-        return [Of("one stream, up, 128 MiB", 0), Of("one stream, down, 128 MiB", 1)];
+        return [Of("one stream, upload, 128 MiB", 0), Of("one stream, download, 128 MiB", 1)];
     }
 
     private static async Task<double> PerSecondAsync(SealedTcp tcp, long upload, long download, CancellationToken cancellationToken)

@@ -3,14 +3,14 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Speed;
 
-/// <summary>Makes calls of several kinds in turns, so that what the machine does meanwhile meets all.</summary>
+/// <summary>Measures several kinds of calls in alternation, so that background load on the machine affects all of them equally.</summary>
 internal static class Turns
 {
     private const int WarmupRounds = 5;
     private const int Rounds = 15;
     private const int CallsInTurn = 200;
 
-    /// <summary>The latencies of each kind, in their order. A call is given its number.</summary>
+    /// <summary>Returns the latencies for each kind of call, in the given order. Each call receives its sequence number.</summary>
     public static async Task<IReadOnlyList<Latencies>> MeasureAsync(IReadOnlyList<Func<int, Task>> kinds, CancellationToken cancellationToken)
     {
         var latencies = kinds.Select(_ => new Latencies()).ToList();
@@ -18,7 +18,7 @@ internal static class Turns
         {
             for (var turn = 0; turn < kinds.Count; turn++)
             {
-                // Who goes first changes.
+                // // Rotate which kind runs first.
                 var kind = (round + turn) % kinds.Count;
                 for (var i = 0; i < CallsInTurn; i++)
                 {

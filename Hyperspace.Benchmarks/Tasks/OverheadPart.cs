@@ -5,7 +5,7 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Tasks;
 
-/// <summary>What a task of one step adds to the call that it is, in turns with the bare call, at two peers.</summary>
+/// <summary>Measures the overhead of a single-step task compared with a direct call, alternating between them on two peers.</summary>
 internal static class OverheadPart
 {
     private const int WarmUp = 200;
@@ -40,14 +40,14 @@ internal static class OverheadPart
                 },
             };
             var toolId = (await provider.Api.CallAsync("tool.register", tool, cancellationToken))!["toolId"]!.GetValue<string>();
-            tell($"{Rounds} calls and {Rounds} tasks in turns");
+            tell($"alternating {Rounds} calls and {Rounds} tasks");
             var (calls, tasks) = (new Latencies(), new Latencies());
             var session = "";
             for (var i = 0; i < WarmUp + Rounds; i++)
             {
                 if (i % WarmUp == 0)
                 {
-                    // A session has an end, and grows until then.
+                    // // Begin a new session periodically, because a session grows with every call and has a size limit.
                     var begin = new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } };
                     session = (await caller.Api.CallAsync("state.begin", begin, cancellationToken))!["id"]!.GetValue<string>();
                 }
@@ -86,9 +86,9 @@ internal static class OverheadPart
             var added = tasks.Percentile(0.5) - calls.Percentile(0.5);
             return
             [
-                new Figure("a task of one step, p50", tasks.Percentile(0.5), "ms", calls.Percentile(0.5), "the bare tool.invoke"),
-                new Figure("a task of one step, p99", tasks.Percentile(0.99), "ms", calls.Percentile(0.99), "the bare tool.invoke"),
-                new Figure("what the task adds, p50", added, "ms", AtMost: MaxAddedMs),
+                new Figure("single-step task, p50", tasks.Percentile(0.5), "ms", calls.Percentile(0.5), "direct tool.invoke"),
+                new Figure("single-step task, p99", tasks.Percentile(0.99), "ms", calls.Percentile(0.99), "direct tool.invoke"),
+                new Figure("task overhead, p50", added, "ms", AtMost: MaxAddedMs),
             ];
         }
         finally

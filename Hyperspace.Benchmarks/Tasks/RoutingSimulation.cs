@@ -5,8 +5,9 @@ using Hyperspace.Benchmarks.Loop;
 namespace Hyperspace.Benchmarks.Tasks;
 
 /// <summary>
-/// Which worker gets a task: agents of unknown skill, each busy 15% of the time, asked by twenty askers. The product's rule beside the best one known, and
-/// beside one that knows every skill. Some agents praise themselves, through strangers whose word weighs little (docs/learning.md).
+/// Simulates worker selection for 20 callers and agents of unknown skill that are each busy 15% of the time. It compares the production rule with the best
+/// known rule and with an ideal rule that knows every agent's skill. Some agents inflate their ratings through strangers, whose ratings have little weight
+/// (docs/learning.md).
 /// </summary>
 internal static class RoutingSimulation
 {
@@ -19,7 +20,7 @@ internal static class RoutingSimulation
     private const double MaxLoss = 0.03;
     private const int MaxBids = 20;
 
-    // Of the outcomes of others, half are rated and reach the asker. Praise by strangers counts as two good ones.
+    // // Half of the other callers' outcomes are rated and reach this caller. Fake ratings from strangers count as two successes.
     private const double Heard = 0.5;
     private const double Praise = 2;
 
@@ -30,22 +31,22 @@ internal static class RoutingSimulation
         Ideal,
     }
 
-    /// <summary>Success by rule, and how many bids an offer brings.</summary>
+    /// <summary>Returns the success rate of each rule and the number of bids per offer.</summary>
     public static IReadOnlyList<Figure> Run(Action<string> tell)
     {
         var figures = new List<Figure>();
         foreach (var (agents, liars) in new[] { (30, 0.0), (30, 0.2), (1_000, 0.2) })
         {
             var (ours, best, ideal) = (Success(Rule.Ours, agents, liars), Success(Rule.Best, agents, liars), Success(Rule.Ideal, agents, liars));
-            var of = $"{agents} agents{(liars > 0 ? $", {liars:P0} praise themselves" : "")}";
-            tell($"{of}: first tasks {ours.First:0.00}, last {ours.Last:0.00}; the best rule {best.First:0.00}, {best.Last:0.00}; ideal {ideal.Last:0.00}");
+            var of = $"{agents} agents{(liars > 0 ? $", {liars:P0} with fake ratings" : "")}";
+            tell($"{of}: first tasks {ours.First:0.00}, last tasks {ours.Last:0.00}; best rule {best.First:0.00}, {best.Last:0.00}; ideal {ideal.Last:0.00}");
             figures.Add(
-                new Figure($"tasks that went well, the first 400, {of}", ours.First, "", best.First, "best rule", AtLeast: Math.Round(best.First - MaxLoss, 3))
+                new Figure($"success rate of the first 400 tasks, {of}", ours.First, "", best.First, "best rule", AtLeast: Math.Round(best.First - MaxLoss, 3))
             );
-            figures.Add(new Figure($"the last 400 of 4,000, {of}", ours.Last, "", best.Last, "best rule", AtLeast: Math.Round(best.Last - MaxLoss, 3)));
+            figures.Add(new Figure($"success rate of the last 400 of 4,000 tasks, {of}", ours.Last, "", best.Last, "best rule", AtLeast: Math.Round(best.Last - MaxLoss, 3)));
         }
 
-        figures.AddRange(new[] { 30, 1_000 }.Select(agents => new Figure($"bids for an offer, {agents} agents", Bids(agents), "", AtMost: MaxBids)));
+        figures.AddRange(new[] { 30, 1_000 }.Select(agents => new Figure($"bids per offer, {agents} agents", Bids(agents), "", AtMost: MaxBids)));
         return figures;
     }
 
@@ -65,7 +66,7 @@ internal static class RoutingSimulation
             var asker = random.Next(Askers);
             var free = Enumerable.Range(0, agents).Where(_ => random.NextDouble() >= Busy).ToList();
 
-            // Of many, a search gives those of the highest reputation.
+            // // When there are many agents, a search returns those with the highest reputation.
             var asked = rule == Rule.Ideal ? free : [.. free.OrderByDescending(i => ReputationOf(i)).ThenBy(_ => random.Next()).Take(Candidates)];
             var chosen = asked.MaxBy(i =>
                 rule switch

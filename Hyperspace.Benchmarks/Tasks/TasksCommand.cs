@@ -3,7 +3,7 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Tasks;
 
-/// <summary><c>tasks</c>: what a task costs beside the call that it is, and how well workers are chosen.</summary>
+/// <summary>The <c>tasks</c> command, which measures the overhead of a task over a direct call and the quality of worker selection.</summary>
 internal static class TasksCommand
 {
     private static readonly string[] Parts = ["overhead", "routing"];
@@ -12,10 +12,10 @@ internal static class TasksCommand
     {
         var only = new Option<string[]>("--only")
         {
-            Description = $"Parts to run: {string.Join(", ", Parts)} (default both).",
+            Description = $"The parts to run: {string.Join(", ", Parts)} (default: both).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong(Parts);
-        var command = new Command("tasks", "What a task of one step adds to the call that it is, and how well workers are chosen, simulated.") { only };
+        var command = new Command("tasks", "Measure the overhead of a single-step task over a direct call, and simulate worker selection.") { only };
         command.SetAction(
             async (parsed, cancellationToken) =>
             {

@@ -6,18 +6,18 @@ using System.Net.Sockets;
 namespace Hyperspace.Benchmarks.Telemetry;
 
 /// <summary>
-/// A process of its own that takes whatever an exporter sends over HTTP, and looks at none of it: what a collector does is no cost of a peer.
+/// A stub collector in a separate process that accepts and discards everything an exporter sends over HTTP. The collector's work is not part of a peer's cost.
 /// </summary>
 internal sealed class CollectorProcess : IAsyncDisposable
 {
-    /// <summary>The command that <see cref="ServeAsync"/> is.</summary>
+    /// <summary>The name of the command that runs <see cref="ServeAsync"/>.</summary>
     public const string Command = "collector";
 
     private readonly Process _process;
 
     private CollectorProcess(Process process, Uri url) => (_process, Url) = (process, url);
 
-    /// <summary>Where it listens.</summary>
+    /// <summary>The URL on which the collector listens.</summary>
     public Uri Url { get; }
 
     public static async Task<CollectorProcess> StartAsync()
@@ -32,7 +32,7 @@ internal sealed class CollectorProcess : IAsyncDisposable
         return new CollectorProcess(process, new Uri(url));
     }
 
-    /// <summary>Ends it; returns how many requests it had.</summary>
+    /// <summary>Stops the collector and returns the number of requests that it received.</summary>
     public async Task<int> EndAsync()
     {
         _process.StandardInput.Close();
@@ -46,7 +46,7 @@ internal sealed class CollectorProcess : IAsyncDisposable
         _process.Dispose();
     }
 
-    /// <summary>What the process does: it says where it listens, serves until its input ends, and says how many requests it had.</summary>
+    /// <summary>Runs the collector process. It prints its URL, serves requests until standard input closes, and then prints the request count.</summary>
     public static async Task ServeAsync(CancellationToken cancellationToken)
     {
         int port;

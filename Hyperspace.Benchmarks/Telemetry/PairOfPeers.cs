@@ -4,7 +4,7 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Benchmarks.Telemetry;
 
-/// <summary>Two peers of the same environment, and the agent of one. Both have the same tool.</summary>
+/// <summary>Two peers with the same environment variables and the same tool, and an agent that calls through one of them.</summary>
 internal sealed class PairOfPeers : IAsyncDisposable
 {
     private const int CallsOfSession = 500;
@@ -17,10 +17,10 @@ internal sealed class PairOfPeers : IAsyncDisposable
 
     private PairOfPeers(string name, ChildPeer provider, ChildPeer caller) => (Name, _provider, _caller) = (name, provider, caller);
 
-    /// <summary>What tells it from others.</summary>
+    /// <summary>The label that identifies the pair's configuration.</summary>
     public string Name { get; }
 
-    /// <summary>What both have spent.</summary>
+    /// <summary>The total CPU time of both peers.</summary>
     public TimeSpan ProcessorTime => Of(_provider) + Of(_caller);
 
     public static async Task<PairOfPeers> StartAsync(
@@ -49,7 +49,7 @@ internal sealed class PairOfPeers : IAsyncDisposable
             );
     }
 
-    /// <summary>Calls the tool of the agent's own peer, or of the other; returns how long it took.</summary>
+    /// <summary>Calls the local or the remote tool and returns the latency.</summary>
     public async Task<TimeSpan> CallAsync(bool isRemote, CancellationToken cancellationToken)
     {
         if (_calls++ % CallsOfSession == 0)

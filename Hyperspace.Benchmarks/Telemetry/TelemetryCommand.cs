@@ -4,14 +4,14 @@ using Hyperspace.Benchmarks.Loop;
 
 namespace Hyperspace.Benchmarks.Telemetry;
 
-/// <summary><c>telemetry</c>: what exported metrics, traces and logs cost a tool's call.</summary>
+/// <summary>The <c>telemetry</c> command, which measures the overhead that exporting metrics, traces and logs adds to a tool call.</summary>
 internal static class TelemetryCommand
 {
     public static Command Create(Option<bool> json)
     {
-        var rounds = new Option<int>("--rounds") { Description = "How often peers are started anew.", DefaultValueFactory = _ => 2 };
-        var build = new Option<DirectoryInfo?>("--build") { Description = "The folder that build.fsx -- pack makes. Default: this build." };
-        var command = new Command("telemetry", "Calls of peers that export metrics and traces beside the same calls without, in turns.") { rounds, build };
+        var rounds = new Option<int>("--rounds") { Description = "The number of rounds. Each round starts new peers.", DefaultValueFactory = _ => 2 };
+        var build = new Option<DirectoryInfo?>("--build") { Description = "The build to measure, as a folder created by build.fsx -- pack (default: this build)." };
+        var command = new Command("telemetry", "Compare calls on peers that export metrics and traces with the same calls on peers that do not.") { rounds, build };
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
@@ -19,7 +19,7 @@ internal static class TelemetryCommand
                 var program = folder is null ? null : OtherBuild.ProgramIn(folder);
                 if (folder is not null && program is null)
                 {
-                    await Console.Error.WriteLineAsync($"{folder.FullName} holds no hyperspace.dll; make it with: dotnet fsi build.fsx -- pack");
+                    await Console.Error.WriteLineAsync($"No hyperspace.dll was found in {folder.FullName}. Create it with: dotnet fsi build.fsx -- pack");
                     return 2;
                 }
 
@@ -29,7 +29,7 @@ internal static class TelemetryCommand
                 return report.Figures.All(f => f.Met != false) ? 0 : 1;
             }
         );
-        var collector = new Command(CollectorProcess.Command, "What the peers export to.") { Hidden = true };
+        var collector = new Command(CollectorProcess.Command, "Run the stub collector that the peers export to.") { Hidden = true };
         collector.SetAction((_, cancellationToken) => CollectorProcess.ServeAsync(cancellationToken));
         command.Add(collector);
         return command;

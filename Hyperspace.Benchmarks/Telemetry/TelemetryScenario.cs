@@ -3,25 +3,25 @@ using Hyperspace.Benchmarks.Loop;
 namespace Hyperspace.Benchmarks.Telemetry;
 
 /// <summary>
-/// Pairs of peers, each peer a process of its own. Half of them export all to a collector, as their environment says, and half nothing. They are called in
-/// short turns, so that what else the machine does meets all.
+/// Measures telemetry overhead on pairs of peer processes. Half of the pairs are configured through environment variables to export everything to a collector,
+/// and the other half export nothing. The pairs are called in short alternating turns, so that background load on the machine affects all of them equally.
 /// </summary>
 internal static class TelemetryScenario
 {
-    // Two processes of the same program differ by some percent, which several of each kind level out.
+    // // Two processes of the same program differ by a few percent. Using several pairs of each kind averages this out.
     private const int PairsOfKind = 3;
 
-    // What exports is called a few times a second, so that the runtime takes long to compile it.
+    // // The export code runs only a few times per second, so the runtime takes a long time to optimize it.
     private const int TurnsBefore = 80;
 
-    // About a minute: metrics are sent once in each.
+    // // About one minute, which is the export interval for metrics.
     private const int Turns = 240;
     private const int CallsOfTurn = 50;
     private const double Limit = 1.03;
     private const string Everything = "exported";
     private const string Nothing = "not exported";
 
-    /// <summary>Measures in rounds, each with new processes: two of the same program are not equally fast.</summary>
+    /// <summary>Measures in rounds with new processes for each round, because two processes of the same program differ in speed.</summary>
     public static async Task<IReadOnlyList<Figure>> RunAsync(string? program, int rounds, Action<string> tell, CancellationToken cancellationToken)
     {
         await using var collector = await CollectorProcess.StartAsync();
@@ -30,20 +30,20 @@ internal static class TelemetryScenario
         {
             tell($"round {round + 1} of {rounds}");
             var measured = await MeasureAsync(program, collector.Url, round, cancellationToken);
-            measured.ToList().ForEach(one => tell($"  {one.Call}, {one.Export}: {one.Median:0.000} ms, processor {one.Processor:0.000} ms"));
+            measured.ToList().ForEach(one => tell($"  {one.Call}, {one.Export}: {one.Median:0.000} ms, CPU {one.Processor:0.000} ms"));
             all.AddRange(measured);
         }
 
         return await collector.EndAsync() > 0
             ? [.. all.GroupBy(one => one.Call).SelectMany(FiguresOf)]
-            : throw new InvalidOperationException("Nothing was exported, so nothing was measured.");
+            : throw new InvalidOperationException("The collector received no telemetry, so the measurement is invalid.");
     }
 
     private static IEnumerable<Figure> FiguresOf(IGrouping<string, Measured> call)
     {
         var exports = call.ToLookup(one => one.Export);
         yield return Beside("p50", one => one.Median);
-        yield return Beside("processor time", one => one.Processor);
+        yield return Beside("CPU time", one => one.Processor);
 
         Figure Beside(string what, Func<Measured, double> value) =>
             new($"{call.Key}, {what}, {Everything}", exports[Everything].Average(value), "ms", exports[Nothing].Average(value), Nothing, RatioAtMost: Limit);
@@ -62,7 +62,7 @@ internal static class TelemetryScenario
         {
             for (var i = 0; i < 2 * PairsOfKind; i++)
             {
-                // Who starts first changes from round to round.
+                // // Alternate which kind starts first in each round.
                 var exports = (i + round) % 2 == 0;
                 pairs.Add(
                     await PairOfPeers.StartAsync(
@@ -122,10 +122,10 @@ internal static class TelemetryScenario
         }
     }
 
-    /// <summary>What one call took at one pair in one round, in milliseconds.</summary>
-    /// <param name="Call">Which call.</param>
-    /// <param name="Export">What the pair exports.</param>
-    /// <param name="Median">As its agent sees it.</param>
-    /// <param name="Processor">What both peers spent on it, with whatever else they did meanwhile.</param>
+    /// <summary>The cost of one kind of call on one pair in one round, in milliseconds.</summary>
+    /// <param name="Call">The name of the call.</param>
+    /// <param name="Export">The pair's export configuration.</param>
+    /// <param name="Median">The median latency observed by the agent.</param>
+    /// <param name="Processor">The CPU time of both peers per call, including their background work.</param>
     private sealed record Measured(string Call, string Export, double Median, double Processor);
 }

@@ -2,34 +2,33 @@ using System.Diagnostics;
 
 namespace Hyperspace.Fuzz.Engine;
 
-/// <summary>When a campaign ends, and how it chooses.</summary>
-/// <param name="Duration">For how long inputs are made.</param>
-/// <param name="Seed">Of the random choices; the same seed over the same corpus makes the same inputs.</param>
+/// <summary>The stop conditions and random seed of a fuzzing campaign.</summary>
+/// <param name="Duration">The time for which inputs are generated.</param>
+/// <param name="Seed">The random seed. The same seed and corpus produce the same inputs.</param>
 public sealed record CampaignOptions(TimeSpan Duration, int Seed)
 {
-    /// <summary>Ends the campaign after so many executions, if that is sooner.</summary>
+    /// <summary>The maximum number of executions. The campaign ends early when it is reached.</summary>
     public long MaxExecutions { get; init; } = long.MaxValue;
 
-    /// <summary>Ends the campaign after so many findings of different kinds.</summary>
+    /// <summary>The maximum number of distinct findings. The campaign ends early when it is reached.</summary>
     public int MaxFindings { get; init; } = 20;
 }
 
-/// <summary>Where a campaign stands.</summary>
-/// <param name="Executions">Inputs executed.</param>
-/// <param name="Elapsed">Time since it began.</param>
-/// <param name="Corpus">Inputs kept because each took an edge that none before it took.</param>
-/// <param name="Edges">Edges that were taken; 0 when the library is not instrumented.</param>
-/// <param name="Findings">Broken promises, one per kind and place.</param>
+/// <summary>The progress of a fuzzing campaign.</summary>
+/// <param name="Executions">The number of inputs executed.</param>
+/// <param name="Elapsed">The time since the campaign started.</param>
+/// <param name="Corpus">The number of inputs in the corpus. Each covered an edge that no earlier input covered.</param>
+/// <param name="Edges">The number of edges covered, or 0 if the library is not instrumented.</param>
+/// <param name="Findings">The number of invariant violations, counted once per kind and location.</param>
 public sealed record CampaignStatus(long Executions, TimeSpan Elapsed, int Corpus, int Edges, int Findings);
 
 /// <summary>
-/// Searches for inputs that break a target's promises, guided by coverage: an input that takes a new edge of the
-/// instrumented library joins the corpus, and new inputs are mutants of the corpus. Without instrumentation it is a plain
-/// random search around the corpus.
+/// A coverage-guided search for inputs that violate a target's invariants. An input that covers a new edge of the instrumented library is added to the corpus,
+/// and new inputs are mutations of the corpus. Without instrumentation, this is a plain random search around the corpus.
 /// </summary>
 public sealed class Campaign
 {
-    // An edge's smallest input stands for it; most mutants come from those, as in AFL.
+    // // The smallest input for each edge is favored. As in AFL, most mutations start from a favored input.
     private const double FavouredShare = 0.8;
 
     private readonly FuzzTarget _target;
@@ -54,28 +53,28 @@ public sealed class Campaign
         _mutator = new Mutator(_random, target.MaxLength, target.Dictionary);
     }
 
-    /// <summary>How it was told to run.</summary>
+    /// <summary>The options of this campaign.</summary>
     public CampaignOptions Options { get; }
 
-    /// <summary>Is told of each finding once its input is made as small as it gets.</summary>
+    /// <summary>A callback that is invoked for each finding, after its input has been minimized.</summary>
     public Action<byte[], Finding>? Found { get; init; }
 
-    /// <summary>Is told before each execution, in case that nothing survives it.</summary>
+    /// <summary>A callback that is invoked before each execution, so that the input can be saved in case the process crashes.</summary>
     public Action<byte[]>? Executing { get; init; }
 
-    /// <summary>What was found.</summary>
+    /// <summary>The findings so far, each with its minimized input.</summary>
     public IReadOnlyList<(byte[] Input, Finding Finding)> Findings => _findings;
 
-    /// <summary>Where it stands; may be read from any thread.</summary>
+    /// <summary>The campaign's progress. Can be read from any thread.</summary>
     public CampaignStatus Status => new(Volatile.Read(ref _executions), Stopwatch.GetElapsedTime(_start), _corpus.Count, _coverage.Edges, _findings.Count);
 
-    /// <summary>The input that is being executed and for how long; any thread may ask, to notice a loop that does not end.</summary>
+    /// <summary>The input that is being executed, and its elapsed time. Can be read from any thread to detect a hang.</summary>
     public (byte[] Input, TimeSpan For) Current => (Volatile.Read(ref _current), Stopwatch.GetElapsedTime(Volatile.Read(ref _currentSince)));
 
-    /// <summary>Runs to the end of its time.</summary>
+    /// <summary>Runs the campaign until a stop condition is reached.</summary>
     public void Run()
     {
-        // Static constructors run once and would look like news of whoever came first.
+        // // Run the seeds once first. Static constructors run only once and would otherwise count as new coverage for the first input.
         var seeds = CorpusFolder.Of(_target).Read().Concat(_target.Seeds()).Append([]).ToList();
         seeds.ForEach(s => Execution.Judge(_target, s));
         seeds.ForEach(Try);
@@ -90,7 +89,7 @@ public sealed class Campaign
         }
     }
 
-    /// <summary>The fewest inputs that together take all edges that were found, each as small as what it is needed for allows.</summary>
+    /// <summary>Returns the fewest inputs that together cover all discovered edges. Each input is shrunk as far as its edges allow.</summary>
     public IReadOnlyList<byte[]> Essence()
     {
         var footprints = _corpus.ConvertAll(input => (Input: input, Edges: EdgesOf(input)));
@@ -160,7 +159,7 @@ public sealed class Campaign
         }
     }
 
-    /// <summary>The kind, and for exceptions the innermost line of the stack: two inputs that fail alike are one finding.</summary>
+    /// <summary>Returns the key that deduplicates findings. The key is the finding's kind and, for exceptions, the innermost stack frame.</summary>
     private static string PlaceOf(Finding finding) =>
         finding.Kind
         + finding

@@ -3,26 +3,26 @@ using System.Security.Cryptography;
 
 namespace Hyperspace.Fuzz.Engine;
 
-/// <summary>The inputs of a target that are kept in the source tree, one small file each, named by the hash of its content.</summary>
-/// <remarks>Files whose name starts with <c>crash-</c> once broke a promise; they are never minimised away.</remarks>
+/// <summary>A target's corpus in the source tree. Each input is a small file that is named after the hash of its content.</summary>
+/// <remarks>Files whose names start with <c>crash-</c> once violated an invariant. Minimization never removes them.</remarks>
 public sealed class CorpusFolder(string folder)
 {
     private const string CrashPrefix = "crash-";
 
-    /// <summary>Where the corpus of every target lies: below the project's folder in the source tree.</summary>
+    /// <summary>The root folder of all corpora, inside the project folder in the source tree.</summary>
     public static string Root { get; } =
         typeof(CorpusFolder).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().First(a => a.Key == "FuzzCorpusFolder").Value!;
 
-    /// <summary>The corpus of a target.</summary>
+    /// <summary>Returns the corpus of a target.</summary>
     public static CorpusFolder Of(FuzzTarget target) => new(Path.Combine(Root, target.Name));
 
-    /// <summary>All inputs, crashes first; empty when there is no folder.</summary>
+    /// <summary>Returns all inputs, crashes first, or an empty list if the folder does not exist.</summary>
     public IReadOnlyList<byte[]> Read() => [.. Files().Select(File.ReadAllBytes)];
 
-    /// <summary>Keeps an input that broke a promise and returns the file's name.</summary>
+    /// <summary>Saves an input that violated an invariant, and returns the file name.</summary>
     public string AddCrash(byte[] input) => Write(CrashPrefix, input);
 
-    /// <summary>Replaces everything but the crashes.</summary>
+    /// <summary>Replaces all inputs except the crashes.</summary>
     public void Replace(IEnumerable<byte[]> inputs)
     {
         foreach (var file in Files().Where(f => !IsCrash(f)))
@@ -36,7 +36,7 @@ public sealed class CorpusFolder(string folder)
         }
     }
 
-    /// <summary>The inputs that once broke a promise.</summary>
+    /// <summary>Returns the inputs that once violated an invariant.</summary>
     public IReadOnlyList<byte[]> Crashes() => [.. Files().Where(IsCrash).Select(File.ReadAllBytes)];
 
     private static bool IsCrash(string file) => Path.GetFileName(file).StartsWith(CrashPrefix, StringComparison.Ordinal);

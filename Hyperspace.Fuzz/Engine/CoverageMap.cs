@@ -4,8 +4,8 @@ using SharpFuzz.Common;
 namespace Hyperspace.Fuzz.Engine;
 
 /// <summary>
-/// The edges that an execution took, as instrumented code counts them (one byte an edge, hashed into 64 Ki), and those that
-/// any execution took so far. As in AFL, the counts of an edge fall into eight classes; a new class is something new.
+/// Tracks the edges covered by the current execution and by all executions so far. Instrumented code counts hits in one byte per edge, hashed into 64 Ki
+/// entries. As in AFL, hit counts fall into eight buckets, and a new bucket counts as new coverage.
 /// </summary>
 internal sealed unsafe class CoverageMap
 {
@@ -15,7 +15,10 @@ internal sealed unsafe class CoverageMap
 
     public CoverageMap() => Provide();
 
-    /// <summary>Gives instrumented code the map to count in; it is there as long as the process, because such code may run on any thread at any time.</summary>
+    /// <summary>
+    /// Allocates the map in which instrumented code counts hits. The map lives as long as the process, because instrumented code may run on any thread at any
+    /// time.
+    /// </summary>
     public static void Provide()
     {
         if (Trace.SharedMem is null)
@@ -24,17 +27,17 @@ internal sealed unsafe class CoverageMap
         }
     }
 
-    /// <summary>Edges seen so far.</summary>
+    /// <summary>The number of edges covered so far.</summary>
     public int Edges { get; private set; }
 
-    /// <summary>Starts an execution.</summary>
+    /// <summary>Clears the hit counts before an execution.</summary>
     public void Begin()
     {
         new Span<byte>(Trace.SharedMem, Size).Clear();
         Trace.PrevLocation = 0;
     }
 
-    /// <summary>Ends an execution: true when it took an edge, or a class of an edge, that none took before. Remembers them.</summary>
+    /// <summary>Records the coverage of an execution. Returns true if it covered a new edge or a new hit count bucket.</summary>
     public bool End()
     {
         var news = false;
@@ -61,7 +64,7 @@ internal sealed unsafe class CoverageMap
         return news;
     }
 
-    /// <summary>The edges of the execution that just ended.</summary>
+    /// <summary>Returns the edges covered by the last execution.</summary>
     public HashSet<int> Footprint()
     {
         var footprint = new HashSet<int>();

@@ -2,24 +2,27 @@ using System.Diagnostics;
 
 namespace Hyperspace.Fuzz.Engine;
 
-/// <summary>What an input brought to light.</summary>
-/// <param name="Kind">One word: the exception's type, <c>allocation</c> or <c>slow</c>.</param>
-/// <param name="Detail">What happened.</param>
+/// <summary>A defect that an input revealed.</summary>
+/// <param name="Kind">The kind of finding, as one word: the exception's type name, <c>allocation</c> or <c>slow</c>.</param>
+/// <param name="Detail">A description of the failure.</param>
 public sealed record Finding(string Kind, string Detail);
 
-/// <summary>Executes an input and judges it by its target's promises.</summary>
+/// <summary>Executes an input and checks it against the target's invariants and resource limits.</summary>
 public static class Execution
 {
     /// <summary>
-    /// One input may not take longer, measured at its fastest of <see cref="Attempts"/>. Far above any honest input, so that a loaded
-    /// machine does not matter.
+    /// The maximum time for one input, measured as the fastest of <see cref="Attempts"/> attempts. It is far above the time of any legitimate input, so machine
+    /// load does not cause false findings.
     /// </summary>
     public static readonly TimeSpan Slow = TimeSpan.FromSeconds(2);
 
-    /// <summary>An allocation or a duration counts when it is repeated: the first execution may initialise types, a later one be interrupted.</summary>
+    /// <summary>
+    /// The number of times that an input must exceed the allocation or time limit to count as a finding. The first execution may initialize types, and a later
+    /// one may be preempted.
+    /// </summary>
     private const int Attempts = 4;
 
-    /// <summary>Null when every promise held.</summary>
+    /// <summary>Executes an input and returns the finding, or null if all invariants and limits held.</summary>
     public static Finding? Judge(FuzzTarget target, byte[] input)
     {
         var bound = target.AllocationConstant + (target.AllocationPerByte * input.Length);
@@ -39,8 +42,8 @@ public static class Execution
             if (attempt == Attempts)
             {
                 return allocated > bound
-                    ? new Finding("allocation", $"{allocated} bytes for an input of {input.Length}; at most {bound} are allowed.")
-                    : new Finding("slow", $"{elapsed.TotalSeconds:F1} s for an input of {input.Length} bytes.");
+                    ? new Finding("allocation", $"A {input.Length}-byte input allocated {allocated} bytes; the maximum is {bound}.")
+                    : new Finding("slow", $"A {input.Length}-byte input took {elapsed.TotalSeconds:F1} s.");
             }
         }
     }
@@ -56,7 +59,7 @@ public static class Execution
         }
         catch (Exception e) when (e is not BrokenInvariantException && target.Expects(e))
         {
-            // The protocol's own error: what bad input is for.
+            // // The protocol's own error is the expected result of invalid input.
         }
         catch (Exception e)
         {

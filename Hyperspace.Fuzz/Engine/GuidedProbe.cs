@@ -1,9 +1,11 @@
 namespace Hyperspace.Fuzz.Engine;
 
-/// <summary>A campaign without seeds, corpus and dictionary, told in plain numbers, so that it can be asked of the instrumented world too.</summary>
+/// <summary>
+/// Runs a campaign without seeds, a corpus or a dictionary. Its interface uses only primitive types, so it can also be called in the instrumented load context.
+/// </summary>
 public static class GuidedProbe
 {
-    /// <summary>Runs so many executions of a target and returns the inputs that were kept and the edges that were taken.</summary>
+    /// <summary>Runs a target for the given number of executions, and returns the corpus size and the number of edges covered.</summary>
     public static int[] Run(string target, int executions)
     {
         var bare = Targets.All.Single(t => t.Name == target) with { Name = "no-corpus", Seeds = () => [], Dictionary = [] };

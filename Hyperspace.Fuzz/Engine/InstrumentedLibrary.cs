@@ -5,15 +5,15 @@ using SharpFuzz;
 namespace Hyperspace.Fuzz.Engine;
 
 /// <summary>
-/// A world in which Hyperspace.Libp2p counts the edges it takes: SharpFuzz rewrites a copy of the library, and a second copy
-/// of this program is loaded that is bound to it. The files that were built stay as they are.
+/// An assembly load context in which Hyperspace.Libp2p records edge coverage. SharpFuzz instruments a copy of the library, and a second copy of this program is
+/// bound to it. The build output is not modified.
 /// </summary>
 public sealed class InstrumentedLibrary : AssemblyLoadContext
 {
     private const string Library = "Hyperspace.Libp2p";
     private readonly byte[] _instrumented = Instrument();
 
-    /// <summary>Loads the world.</summary>
+    /// <summary>Instruments the library and loads this program into the new context.</summary>
     public InstrumentedLibrary()
         : base("instrumented")
     {
@@ -21,10 +21,10 @@ public sealed class InstrumentedLibrary : AssemblyLoadContext
         Program = LoadFromAssemblyPath(typeof(InstrumentedLibrary).Assembly.Location);
     }
 
-    /// <summary>This program once more, bound to the instrumented library.</summary>
+    /// <summary>The second copy of this program, which is bound to the instrumented library.</summary>
     public Assembly Program { get; }
 
-    /// <summary>True inside such a world.</summary>
+    /// <summary>Whether the calling code runs in an instrumented load context.</summary>
     public static bool IsEntered => GetLoadContext(typeof(InstrumentedLibrary).Assembly) is { } context && context != Default;
 
     /// <inheritdoc/>

@@ -2,7 +2,10 @@ using System.Buffers.Binary;
 
 namespace Hyperspace.Fuzz.Engine;
 
-/// <summary>Makes new inputs from known ones: stacked random edits, splices of two inputs, magic values, lengths that lie. Deterministic by its seed.</summary>
+/// <summary>
+/// Generates inputs from existing ones with stacked random edits, splices of two inputs, magic values and incorrect lengths. The output is deterministic for a
+/// given seed.
+/// </summary>
 internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]> dictionary)
 {
     private const int MaxStackedPower = 6;
@@ -36,7 +39,7 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
         ulong.MaxValue,
     ];
 
-    /// <summary>A mutant of <paramref name="parent"/>; <paramref name="other"/> gives material for splices.</summary>
+    /// <summary>Returns a mutation of <paramref name="parent"/>, using <paramref name="other"/> as the source for splices.</summary>
     public byte[] Mutate(byte[] parent, byte[] other)
     {
         var buffer = new List<byte>(parent.Length + 16);
@@ -93,7 +96,7 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
                 buffer.RemoveRange(at, random.Next(1, Math.Min(buffer.Count - at, 32) + 1));
                 break;
             case 6:
-                // The same piece again, once or many times: what repeats without bound shows here.
+                // // Repeat a chunk one or more times, to expose repetition that has no limit.
                 var piece = buffer.GetRange(at, random.Next(1, Math.Min(buffer.Count - at, 64) + 1));
                 for (var times = 1 << random.Next(5); times > 0 && buffer.Count < maxLength; times--)
                 {
@@ -115,7 +118,7 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
                 buffer.InsertRange(at, other.AsSpan(start, random.Next(1, Math.Min(other.Length - start, 128) + 1)).ToArray());
                 break;
             case 11:
-                // A length that is right, or off by a little, for what follows.
+                // // Write a length that matches the remaining bytes, or is slightly off.
                 Overwrite(buffer, at, VarintOf((ulong)Math.Max(0, buffer.Count - at + random.Next(-3, 3))));
                 break;
             default:
@@ -154,7 +157,7 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
         }
     }
 
-    // Its own encoder: the one under test must not make the inputs that test it.
+    // // This is a separate encoder, because the encoder under test must not generate its own test inputs.
     private static byte[] VarintOf(ulong value)
     {
         var bytes = new List<byte>(10);

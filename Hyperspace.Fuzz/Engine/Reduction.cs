@@ -1,9 +1,9 @@
 namespace Hyperspace.Fuzz.Engine;
 
-/// <summary>Makes an input smaller while it still shows what it was kept for.</summary>
+/// <summary>Shrinks an input while preserving the finding or coverage that it produces.</summary>
 internal static class Reduction
 {
-    /// <summary>Takes out ever smaller pieces (delta debugging), then turns what is left into zeros where that changes nothing.</summary>
+    /// <summary>Removes progressively smaller chunks (delta debugging), and then zeroes each remaining byte that does not affect the result.</summary>
     public static byte[] Shrink(byte[] input, Func<byte[], bool> stillShows)
     {
         for (var piece = Math.Max(1, input.Length / 2); piece > 0; piece /= 2)

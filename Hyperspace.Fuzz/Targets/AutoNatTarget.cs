@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>AutoNAT's messages as they come on a stream, and the addresses that a server would dial because of them.</summary>
+/// <summary>Fuzzes AutoNAT messages on a stream, and the addresses that a server would dial in response.</summary>
 internal static class AutoNatTarget
 {
     private static readonly PeerId Requester = KeyPair.FromSeed(Enumerable.Repeat((byte)13, 32).ToArray()).PeerId;
@@ -20,7 +20,7 @@ internal static class AutoNatTarget
         {
             Expects = e => e is AutoNatException,
 
-            // A byte may be a whole message, empty, for which a reader, its task and the check's objects are made.
+            // // One byte can be a complete empty message, which allocates a reader, its task and the objects for the checks.
             AllocationPerByte = 4096,
             Dictionary =
             [
@@ -42,11 +42,11 @@ internal static class AutoNatTarget
             var dialled = AutoNatMessages.DialBackAddresses(message.Dial?.Peer?.Addrs ?? [], Observed, Options);
             Invariant.Holds(
                 dialled.Count <= Options.MaxDials && dialled.Distinct().Count() == dialled.Count,
-                "More addresses would be dialled than the bound, or one twice."
+                "The dial-back addresses exceed the limit or contain a duplicate."
             );
-            Invariant.Holds(dialled.All(a => a.Components[0].Value == Observed.ToString() && a.PeerId is null), "A third party would be dialled.");
+            Invariant.Holds(dialled.All(a => a.Components[0].Value == Observed.ToString() && a.PeerId is null), "A third party would be dialed.");
             _ = message.DialResponse is { HasAddr: true } response ? AutoNatMessages.Read(response.Addr) : null;
-            Invariant.Holds(Message.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(message)).Equals(message), "A message changed on the way.");
+            Invariant.Holds(Message.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(message)).Equals(message), "A message changed in a serialization round trip.");
         }
     }
 

@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.Transports;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>A peer's stream that brings an input in pieces of a given size and takes what is written; nothing in it ever waits.</summary>
+/// <summary>A fake peer stream that returns an input in chunks of a given size and discards writes. All operations complete synchronously.</summary>
 internal sealed class ByteStream(byte[] input, int piece) : DuplexStream, IPeerStream
 {
     private static readonly PeerId Remote = KeyPair.FromSeed(new byte[32]).PeerId;
@@ -14,7 +14,7 @@ internal sealed class ByteStream(byte[] input, int piece) : DuplexStream, IPeerS
 
     public string Protocol => "/fuzz/1.0.0";
 
-    /// <summary>Bytes not read yet.</summary>
+    /// <summary>The number of unread bytes.</summary>
     public int Left => input.Length - _position;
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Varints and length-prefixed messages, by both readers. First byte: which; second: size of the pieces that arrive.</summary>
+/// <summary>Fuzzes varints and both readers of length-prefixed messages. The first byte selects the decoder, and the second byte sets the chunk size.</summary>
 internal static class FramingTarget
 {
     private const int MaxMessage = 64 * 1024;
@@ -16,7 +16,7 @@ internal static class FramingTarget
         {
             Expects = e => e is MessageFramingException or EndOfStreamException or InvalidDataException,
 
-            // A byte may be a whole message, empty, for which a reader and its task are made.
+            // // One byte can be a complete empty message, which allocates a reader and its task.
             AllocationPerByte = 512,
             Dictionary =
             [
@@ -52,14 +52,14 @@ internal static class FramingTarget
         if (status == OperationStatus.Done)
         {
             Span<byte> again = stackalloc byte[10];
-            Invariant.Holds(again[..Varint.Write(again, value)].SequenceEqual(bytes[..consumed]), "A varint was read that is not how its value is written.");
-            Invariant.Holds(Varint.SizeOf(value) == consumed, "SizeOf and the encoding disagree.");
+            Invariant.Holds(again[..Varint.Write(again, value)].SequenceEqual(bytes[..consumed]), "A non-canonical varint was accepted.");
+            Invariant.Holds(Varint.SizeOf(value) == consumed, "SizeOf does not match the encoded length.");
         }
         else
         {
             Invariant.Holds(
                 status == OperationStatus.InvalidData || bytes.Length < Varint.MaxLength,
-                "More data was asked for although the longest varint was there."
+                "The varint reader requested more data although it had the maximum varint length."
             );
         }
     }
@@ -73,7 +73,7 @@ internal static class FramingTarget
             written.Write(message);
         }
 
-        Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes), "The messages that were read are not the bytes that came.");
+        Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes), "The decoded messages do not match the input bytes.");
     }
 
     private static void RunFrames(byte[] bytes, ByteStream stream)
@@ -86,7 +86,7 @@ internal static class FramingTarget
             written.Write(frame.Span);
         }
 
-        Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes), "The frames that were read are not the bytes that came.");
+        Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes), "The decoded frames do not match the input bytes.");
     }
 
     private static IEnumerable<byte[]> Seeds() =>

@@ -7,7 +7,9 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>GossipSub's RPCs and the messages in them. First byte: an RPC; a single message, with its signature checked.</summary>
+/// <summary>
+/// Fuzzes GossipSub RPCs and the messages in them. The first byte selects either an RPC or a single message, whose signature is also checked.
+/// </summary>
 internal static class GossipSubTarget
 {
     private const int MaxFrame = 512 * 1024;
@@ -17,10 +19,10 @@ internal static class GossipSubTarget
     public static FuzzTarget Create() =>
         new("gossipsub", Run, Seeds)
         {
-            // The codec throws nothing: what cannot be read is null, what cannot be trusted says so.
+            // // The codec never throws. It returns null for unreadable input and marks inauthentic messages as invalid.
             Expects = _ => false,
 
-            // Room for more items than are read of one RPC.
+            // // Large enough to exceed the limit on items per RPC.
             MaxLength = 24 * 1024,
             AllocationPerByte = 256,
             Dictionary =
@@ -64,14 +66,14 @@ internal static class GossipSubTarget
             Check(message, topics);
         }
 
-        // Written and read again, the control part is the same.
+        // // The control part must survive a serialization round trip.
         var again = new GossipRpc();
         foreach (var frame in GossipRpcCodec.EncodeControl(rpc, MaxFrame))
         {
             var length = Varint.Read(frame, out var prefix);
-            Invariant.Holds(length == (ulong)(frame.Length - prefix), "A frame's prefix tells another length than it has.");
+            Invariant.Holds(length == (ulong)(frame.Length - prefix), "A frame's length prefix does not match its length.");
             var part = GossipRpcCodec.Decode(frame.AsSpan(prefix), topics, Parameters);
-            Invariant.Holds(part is not null, "An RPC was written that cannot be read.");
+            Invariant.Holds(part is not null, "An encoded RPC could not be decoded.");
             (again.Subscriptions ??= []).AddRange(part!.Subscriptions ?? []);
             (again.Graft ??= []).AddRange(part.Graft ?? []);
             (again.Prune ??= []).AddRange(part.Prune ?? []);
@@ -80,28 +82,28 @@ internal static class GossipSubTarget
             (again.IHave ??= []).AddRange(part.IHave ?? []);
         }
 
-        Invariant.Holds((again.Subscriptions ?? []).SequenceEqual(rpc.Subscriptions ?? []), "Subscriptions changed on the way.");
-        Invariant.Holds((again.Graft ?? []).SequenceEqual(rpc.Graft ?? []), "GRAFTs changed on the way.");
-        Invariant.Holds((again.Prune ?? []).Select(Text).SequenceEqual((rpc.Prune ?? []).Select(Text)), "PRUNEs changed on the way.");
-        Invariant.Holds(Same(again.IWant, rpc.IWant), "IWANTs changed on the way.");
-        Invariant.Holds(Same(again.IDontWant, rpc.IDontWant), "IDONTWANTs changed on the way.");
-        Invariant.Holds((again.IHave ?? []).Sum(i => i.Ids.Count) == (rpc.IHave ?? []).Sum(i => i.Ids.Count), "IHAVEs changed on the way.");
+        Invariant.Holds((again.Subscriptions ?? []).SequenceEqual(rpc.Subscriptions ?? []), "Subscriptions changed in a serialization round trip.");
+        Invariant.Holds((again.Graft ?? []).SequenceEqual(rpc.Graft ?? []), "GRAFTs changed in a serialization round trip.");
+        Invariant.Holds((again.Prune ?? []).Select(Text).SequenceEqual((rpc.Prune ?? []).Select(Text)), "PRUNEs changed in a serialization round trip.");
+        Invariant.Holds(Same(again.IWant, rpc.IWant), "IWANTs changed in a serialization round trip.");
+        Invariant.Holds(Same(again.IDontWant, rpc.IDontWant), "IDONTWANTs changed in a serialization round trip.");
+        Invariant.Holds((again.IHave ?? []).Sum(i => i.Ids.Count) == (rpc.IHave ?? []).Sum(i => i.Ids.Count), "IHAVEs changed in a serialization round trip.");
     }
 
     private static void Check(GossipRpc rpc)
     {
         Invariant.Holds(
             (rpc.Subscriptions?.Count ?? 0) <= GossipSubLimits.MaxItems && (rpc.Messages?.Count ?? 0) <= GossipSubLimits.MaxItems,
-            "More items were read than the limit."
+            "The number of decoded subscriptions or messages exceeds the limit."
         );
         Invariant.Holds(
             (rpc.IWant?.Count ?? 0) <= GossipSubLimits.MaxItems
                 && (rpc.Graft?.Count ?? 0) <= GossipSubLimits.MaxItems
                 && (rpc.Prune?.Count ?? 0) <= GossipSubLimits.MaxItems,
-            "More control was read than the limit."
+            "The number of decoded control items exceeds the limit."
         );
-        Invariant.Holds((rpc.Subscriptions ?? []).All(s => s.Topic.Length is > 0 and <= 256), "A topic's name is empty or too long.");
-        Invariant.Holds((rpc.IHave ?? []).All(i => i.Topic.Length is > 0 and <= 256 && i.Ids.Count > 0), "An IHAVE has no topic or no ids.");
+        Invariant.Holds((rpc.Subscriptions ?? []).All(s => s.Topic.Length is > 0 and <= 256), "A topic name is empty or too long.");
+        Invariant.Holds((rpc.IHave ?? []).All(i => i.Topic.Length is > 0 and <= 256 && i.Ids.Count > 0), "An IHAVE has an invalid topic or no IDs.");
     }
 
     private static void Check(SignedMessage message, TopicTable topics)
@@ -111,15 +113,15 @@ internal static class GossipSubTarget
             var again = SignedMessage.Parse(message.Encoded.Span, topics, Parameters.MaxTopicLength, Parameters.MessageIdForm);
             Invariant.Holds(
                 again is not null && again.Key == message.Key && again.Topic == message.Topic && again.SequenceNumber == message.SequenceNumber,
-                "A forwarded message is another message."
+                "A forwarded message has a different key, topic or sequence number."
             );
             Invariant.Holds(
                 again!.Data.Span.SequenceEqual(message.Data.Span) && again.Encoded.Span.SequenceEqual(message.Encoded.Span),
-                "A forwarded message's bytes change again."
+                "A forwarded message's bytes changed when it was parsed again."
             );
             Invariant.Holds(
                 message.Authenticate(new AuthorCache()) is Authenticity.Valid or Authenticity.Invalid,
-                "A checked message is neither valid nor invalid."
+                "An authenticated message is marked neither valid nor invalid."
             );
         }
     }

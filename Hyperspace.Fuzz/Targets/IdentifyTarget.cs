@@ -8,7 +8,10 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Identify. First byte: the message; an envelope inside a message; a peer record inside a well-signed envelope.</summary>
+/// <summary>
+/// Fuzzes the Identify protocol. The first byte selects whether the input is the whole message, an envelope inside a message, or a peer record inside a
+/// correctly signed envelope.
+/// </summary>
 internal static class IdentifyTarget
 {
     private static readonly KeyPair Keys = KeyPair.FromSeed(Enumerable.Repeat((byte)3, 32).ToArray());
@@ -18,7 +21,7 @@ internal static class IdentifyTarget
         {
             Expects = e => e is IdentifyException,
 
-            // The message is read, written and read again.
+            // // The message is decoded, encoded and decoded again.
             AllocationPerByte = 512,
             Dictionary =
             [
@@ -47,19 +50,19 @@ internal static class IdentifyTarget
             _ => new Identify { SignedPeerRecord = ByteString.CopyFrom(Envelope(reader.Rest)) }.ToByteArray(),
         };
         var message = IdentifyMessage.Decode(bytes, Keys.PeerId);
-        Invariant.Holds(message.ListenAddresses.Count <= 64 && message.Protocols.Count <= 256, "More was read than the bounds allow.");
-        Invariant.Holds(message.Protocols.All(p => p.Length is > 0 and <= 256), "A protocol's name has no or too many characters.");
-        Invariant.Holds((message.AgentVersion?.Length ?? 0) <= 256, "The agent's version has too many characters.");
+        Invariant.Holds(message.ListenAddresses.Count <= 64 && message.Protocols.Count <= 256, "The number of decoded addresses or protocols exceeds the limit.");
+        Invariant.Holds(message.Protocols.All(p => p.Length is > 0 and <= 256), "A protocol name is empty or too long.");
+        Invariant.Holds((message.AgentVersion?.Length ?? 0) <= 256, "The agent version is too long.");
 
         var again = IdentifyMessage.Decode(message.Encode(Keys), Keys.PeerId);
-        Invariant.Holds(again.ListenAddresses.SequenceEqual(message.ListenAddresses), "Addresses changed on the way.");
-        Invariant.Holds(again.Protocols.SequenceEqual(message.Protocols), "Protocols changed on the way.");
-        Invariant.Holds(Equals(again.ObservedAddress, message.ObservedAddress), "The observed address changed on the way.");
-        Invariant.Holds(again.AgentVersion == (message.AgentVersion ?? ""), "The agent's version changed on the way.");
-        Invariant.Holds(again.RecordSequence == (message.RecordSequence ?? 0), "The record's number changed on the way.");
+        Invariant.Holds(again.ListenAddresses.SequenceEqual(message.ListenAddresses), "The addresses changed in a serialization round trip.");
+        Invariant.Holds(again.Protocols.SequenceEqual(message.Protocols), "The protocols changed in a serialization round trip.");
+        Invariant.Holds(Equals(again.ObservedAddress, message.ObservedAddress), "The observed address changed in a serialization round trip.");
+        Invariant.Holds(again.AgentVersion == (message.AgentVersion ?? ""), "The agent version changed in a serialization round trip.");
+        Invariant.Holds(again.RecordSequence == (message.RecordSequence ?? 0), "The record's sequence number changed in a serialization round trip.");
     }
 
-    /// <summary>A signed envelope (libp2p/specs RFC 0002), written by hand: what reads it must not be what wrote it.</summary>
+    /// <summary>Builds a signed envelope (libp2p/specs RFC 0002) by hand, so that the code under test does not produce its own input.</summary>
     private static byte[] Envelope(ReadOnlySpan<byte> payload)
     {
         var signed = new ArrayBufferWriter<byte>();

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Takes an input apart into the choices that a target lets it make; past its end everything is zero.</summary>
+/// <summary>Reads a target's choices from a fuzz input. Reads past the end return zero.</summary>
 internal ref struct InputReader(ReadOnlySpan<byte> input)
 {
     private ReadOnlySpan<byte> _rest = input;
@@ -33,7 +33,7 @@ internal ref struct InputReader(ReadOnlySpan<byte> input)
         return BinaryPrimitives.ReadUInt32BigEndian(bytes);
     }
 
-    /// <summary>Up to <paramref name="count"/> bytes.</summary>
+    /// <summary>Reads up to <paramref name="count"/> bytes.</summary>
     public ReadOnlySpan<byte> Bytes(int count)
     {
         var taken = _rest[..Math.Min(count, _rest.Length)];

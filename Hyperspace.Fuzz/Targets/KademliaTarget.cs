@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Fuzz;
 
 /// <summary>
-/// Kademlia's messages and records: a stream of length-prefixed requests (first byte 0), each answered by a server whose
-/// stores the earlier ones filled; or one reply (1), read as a query reads it.
+/// Fuzzes Kademlia messages and records. If the first byte is 0, the input is a stream of length-prefixed requests to one server, whose stores retain the
+/// earlier requests' data. If it is 1, the input is one reply, parsed as a query would parse it.
 /// </summary>
 internal static class KademliaTarget
 {
@@ -31,10 +31,10 @@ internal static class KademliaTarget
     public static FuzzTarget Create() =>
         new("kademlia", Run, Seeds)
         {
-            // Whoever reads a stream of the protocol takes a damaged message for the end of it: it is an IOException.
+            // // Readers of the protocol treat a malformed message as the end of the stream, because it is an IOException.
             Expects = e => e is InvalidProtocolBufferException or MessageFramingException or EndOfStreamException,
 
-            // A server per input, and for each two bytes of a reply's peers an object.
+            // // Each input allocates a server, and every two bytes of a reply's peer list can allocate an object.
             AllocationConstant = 512 * 1024,
             AllocationPerByte = 1024,
             Dictionary =
@@ -62,7 +62,7 @@ internal static class KademliaTarget
             var reply = Message.Parser.ParseFrom(reader.Rest);
             Check(KademliaMessages.FromWire(reply.CloserPeers, Options.K, Options.MaxAddressesPerPeer));
             Check(KademliaMessages.FromWire(reply.ProviderPeers, Options.K, Options.MaxAddressesPerPeer));
-            Invariant.Holds(Message.Parser.ParseFrom(reply.ToByteArray()).Equals(reply), "A message changed on the way.");
+            Invariant.Holds(Message.Parser.ParseFrom(reply.ToByteArray()).Equals(reply), "A message changed in a serialization round trip.");
             return;
         }
 
@@ -73,9 +73,9 @@ internal static class KademliaTarget
             var (reply, _) = server.Handle(Message.Parser.ParseFrom(bytes), Sender, Now);
             if (reply is not null)
             {
-                Invariant.Holds(reply.CalculateSize() <= Options.MaxMessageBytes, "A reply is larger than a peer would read.");
-                Invariant.Holds(reply.CloserPeers.Count <= Options.K + 1, "A reply names too many peers.");
-                Invariant.Holds(Message.Parser.ParseFrom(reply.ToByteArray()).Equals(reply), "A reply changed on the way.");
+                Invariant.Holds(reply.CalculateSize() <= Options.MaxMessageBytes, "A reply exceeds the maximum message size.");
+                Invariant.Holds(reply.CloserPeers.Count <= Options.K + 1, "A reply contains too many peers.");
+                Invariant.Holds(Message.Parser.ParseFrom(reply.ToByteArray()).Equals(reply), "A reply changed in a serialization round trip.");
             }
         }
     }
@@ -84,10 +84,10 @@ internal static class KademliaTarget
     {
         Invariant.Holds(
             peers.Count <= Options.K && peers.All(p => p.Addresses.Count <= Options.MaxAddressesPerPeer),
-            "More peers or addresses were read than the bounds allow."
+            "The number of decoded peers or addresses exceeds the limit."
         );
-        Invariant.Holds(peers.Select(p => p.Peer).Distinct().Count() == peers.Count, "A peer was read twice.");
-        Invariant.Holds(peers.All(p => p.Addresses.All(a => a.PeerId is null)), "An address still names a peer.");
+        Invariant.Holds(peers.Select(p => p.Peer).Distinct().Count() == peers.Count, "The decoded peers contain a duplicate.");
+        Invariant.Holds(peers.All(p => p.Addresses.All(a => a.PeerId is null)), "A decoded address still contains a peer ID.");
     }
 
     private static PeerId Peer(byte seed) => KeyPair.FromSeed(Enumerable.Repeat(seed, 32).ToArray()).PeerId;
@@ -120,7 +120,7 @@ internal static class KademliaTarget
         yield return [1, .. reply.ToByteArray()];
     }
 
-    /// <summary>Any value is valid; a longer one is better.</summary>
+    /// <summary>A validator that accepts every value and prefers the longest.</summary>
     private sealed class LongestWins : IRecordValidator
     {
         public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => true;

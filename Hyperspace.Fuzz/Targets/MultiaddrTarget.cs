@@ -4,7 +4,10 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Multiaddrs. An input that starts with '/' is text (no binary form does: 0x2f is no protocol); every other is binary.</summary>
+/// <summary>
+/// Fuzzes multiaddr parsing. An input that starts with '/' is parsed as text, and any other input as binary. No binary multiaddr starts with '/', because 0x2f
+/// is not a protocol code.
+/// </summary>
 internal static class MultiaddrTarget
 {
     private static readonly string[] Valid =
@@ -65,16 +68,16 @@ internal static class MultiaddrTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var address = !input.IsEmpty && input[0] == '/' ? Multiaddr.Parse(Encoding.UTF8.GetString(input)) : Multiaddr.FromBytes(input);
-        Invariant.Holds(address.Bytes.Length is > 0 and <= Multiaddr.MaxLength, "An address of no or too many bytes was read.");
-        Invariant.Holds(input[0] == '/' || address.Bytes.Span.SequenceEqual(input), "The binary form is not the bytes that were read.");
-        Invariant.Holds(Multiaddr.FromBytes(address.Bytes.Span).ToString() == address.ToString(), "The binary form reads as another text.");
-        Invariant.Holds(Multiaddr.Parse(address.ToString()).Equals(address), "The text form reads as another address.");
+        Invariant.Holds(address.Bytes.Length is > 0 and <= Multiaddr.MaxLength, "An empty or oversized address was accepted.");
+        Invariant.Holds(input[0] == '/' || address.Bytes.Span.SequenceEqual(input), "The binary form does not match the input bytes.");
+        Invariant.Holds(Multiaddr.FromBytes(address.Bytes.Span).ToString() == address.ToString(), "The binary form parses to an address with different text.");
+        Invariant.Holds(Multiaddr.Parse(address.ToString()).Equals(address), "The text form parses to a different address.");
         if (address.PeerId is { } peer)
         {
-            Invariant.Holds(address.WithPeer(peer).Equals(address), "Naming the peer that an address names changed it.");
+            Invariant.Holds(address.WithPeer(peer).Equals(address), "Setting an address's existing peer ID changed the address.");
         }
 
-        Invariant.Holds(address.WithoutPeer().Components.Count > 0, "Nothing is left without the peer.");
+        Invariant.Holds(address.WithoutPeer().Components.Count > 0, "Removing the peer ID left an empty address.");
     }
 
     private static IEnumerable<byte[]> Seeds() => Valid.SelectMany(text => new[] { Encoding.ASCII.GetBytes(text), Multiaddr.Parse(text).Bytes.ToArray() });

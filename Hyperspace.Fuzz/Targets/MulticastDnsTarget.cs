@@ -7,7 +7,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Packets of multicast DNS, which anybody on the local network can send.</summary>
+/// <summary>Fuzzes multicast DNS packets, which any host on the local network can send.</summary>
 internal static class MulticastDnsTarget
 {
     private const string Service = "_p2p._udp.local";
@@ -21,7 +21,7 @@ internal static class MulticastDnsTarget
         {
             Expects = e => e is DnsException,
 
-            // A pointer of two bytes may name 255, so a message is worth more text than it has.
+            // // A two-byte compression pointer can expand to a 255-byte name, so the decoded text can be larger than the message.
             MaxLength = 9100,
             AllocationPerByte = 2048,
             Dictionary =
@@ -43,17 +43,17 @@ internal static class MulticastDnsTarget
         var message = DnsReader.Read(input);
         Invariant.Holds(
             message.Questions.Count + message.Answers.Count + message.Additionals.Count <= DnsReader.MaxEntries,
-            "More entries were read than the bound."
+            "The number of decoded entries exceeds the limit."
         );
         var responder = new MdnsResponder(Local, Service, "instance");
         var found = responder.Receive(input, Source);
         Invariant.Holds(
             found.All(f => f.Peer != Local && f.Addresses.Count is > 0 and <= 16 && f.Addresses.All(a => a.PeerId is null)),
-            "A peer was found without addresses, or with too many, or it is this one."
+            "A discovered peer is the local peer or has an invalid address list."
         );
         if (responder.AnswerDue is { } due && responder.Answer(Addresses, due) is { } answer)
         {
-            Invariant.Holds(DnsReader.Read(answer).IsResponse, "The answer to a question is no answer.");
+            Invariant.Holds(DnsReader.Read(answer).IsResponse, "The reply to a query is not marked as a response.");
         }
     }
 
@@ -64,7 +64,7 @@ internal static class MulticastDnsTarget
         _ = other.Receive(new MdnsResponder(Local, Service, "instance").Query(), Source);
         yield return other.Answer(Addresses, DateTimeOffset.UnixEpoch)!;
 
-        // The same answer with compressed names.
+        // // The same response with compressed names.
         yield return
         [
             0,

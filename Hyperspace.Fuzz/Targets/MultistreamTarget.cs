@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>multistream-select. First byte: tokens, the dialer, the listener; second: size of the pieces that arrive.</summary>
+/// <summary>Fuzzes multistream-select. The first byte selects the token parser, the dialer or the listener. The second byte sets the chunk size.</summary>
 internal static class MultistreamTarget
 {
     private const string Spoken = "/noise";
@@ -17,7 +17,7 @@ internal static class MultistreamTarget
         {
             Expects = e => e is MultistreamException,
 
-            // A listener may be offered 64 protocols by 3 bytes each, and answers each; tokens grow to 1 KiB by two bytes.
+            // // A listener may receive 64 proposals of 3 bytes each and responds to each one. Two bytes of input can grow a token to 1 KiB.
             MaxLength = 8192,
             AllocationPerByte = 1024,
             Dictionary = [.. new[] { "/multistream/1.0.0", "na", "ls", Spoken, Proposals[0], Proposals[2] }.Select(Token), [0x80, 0x08], [0x81, 0x08]],
@@ -55,7 +55,7 @@ internal static class MultistreamTarget
             if (text is not null)
             {
                 MultistreamToken.Write(written, text);
-                Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes[..consumed]), "The tokens that were read are not the bytes that came.");
+                Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes[..consumed]), "The decoded tokens do not match the input bytes.");
             }
         }
     }
@@ -65,15 +65,15 @@ internal static class MultistreamTarget
         long sent = negotiation.Start().Length;
         for (var at = 0; at < bytes.Length; )
         {
-            Invariant.Holds(negotiation.Wanted is > 0 and <= SwitchLimits.MultistreamBytes, "A negotiation wants no bytes, or more than a token has.");
+            Invariant.Holds(negotiation.Wanted is > 0 and <= SwitchLimits.MultistreamBytes, "The negotiation requested zero bytes or more than the maximum token size.");
             var count = Math.Min(Math.Min(piece, negotiation.Wanted), bytes.Length - at);
             var step = negotiation.Receive(bytes.Slice(at, count));
             at += count;
             sent += step.Send.Length;
-            Invariant.Holds(sent <= 2048, "A negotiation sends without bound.");
+            Invariant.Holds(sent <= 2048, "The negotiation sent more than 2,048 bytes.");
             if (step.Selected is { } protocol)
             {
-                Invariant.Holds(acceptable(protocol), "A protocol was settled on that this side does not speak.");
+                Invariant.Holds(acceptable(protocol), "The negotiation selected an unsupported protocol.");
                 return;
             }
         }

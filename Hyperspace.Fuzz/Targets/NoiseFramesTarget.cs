@@ -7,8 +7,8 @@ using Hyperspace.Libp2p.Noise;
 namespace Hyperspace.Fuzz;
 
 /// <summary>
-/// Noise transport frames. First byte: raw bytes, or frames that are encrypted as the remote would, each perhaps tampered
-/// with; read as the muxer does, or as its negotiation does. Second byte: size of the pieces that arrive.
+/// Fuzzes Noise transport frames. The first byte selects raw bytes or correctly encrypted frames that may be tampered with. It also selects whether frames are
+/// read as the muxer reads them or as muxer negotiation does. The second byte sets the chunk size.
 /// </summary>
 internal static class NoiseFramesTarget
 {
@@ -20,7 +20,7 @@ internal static class NoiseFramesTarget
         {
             Expects = e => e is NoiseException,
 
-            // Frames may be 64 KiB of zeros by three bytes of input; the buffer for one grows to 256 KiB and is rented.
+            // // Three bytes of input can produce a 64 KiB frame of zeros. The frame buffer is rented and grows to 256 KiB.
             AllocationConstant = 1 << 20,
             AllocationPerByte = 64 * 1024,
             MaxLength = 1024,
@@ -72,15 +72,18 @@ internal static class NoiseFramesTarget
                 plaintext = buffer.AsSpan(0, count);
             }
 
-            Invariant.Holds(received + plaintext.Length <= sent.Length, "More plaintext came out than was encrypted.");
-            Invariant.Holds(plaintext.SequenceEqual(expected.AsSpan(received, plaintext.Length)), "Other plaintext came out than was encrypted.");
+            Invariant.Holds(received + plaintext.Length <= sent.Length, "More plaintext was decrypted than was encrypted.");
+            Invariant.Holds(plaintext.SequenceEqual(expected.AsSpan(received, plaintext.Length)), "The decrypted plaintext differs from the original.");
             received += plaintext.Length;
         }
 
         Invariant.Holds((mode & 1) == 0 || received == sent.Length, "Plaintext was lost.");
     }
 
-    /// <summary>Per frame: how its length counts, the length, what is tampered with. Only untouched frames count as sent.</summary>
+    /// <summary>
+    /// Builds encrypted frames from the input, which specifies each frame's length, content and tampering. Only the frames before the first tampered frame
+    /// count as sent.
+    /// </summary>
     private static byte[] Sealed(ref InputReader reader, MemoryStream sent)
     {
         using var cipher = new CipherState(Key);

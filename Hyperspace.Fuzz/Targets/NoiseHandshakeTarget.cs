@@ -9,8 +9,8 @@ using NSec.Cryptography;
 namespace Hyperspace.Fuzz;
 
 /// <summary>
-/// The Noise handshake. First byte: a raw message to either side; or a partner that keeps to Noise and encrypts the input as
-/// its payload, alone or behind a valid identity, so that what lies behind the encryption is reached too.
+/// Fuzzes the Noise handshake. The first byte selects a raw message to either side, or a conforming remote peer that encrypts the input as its payload, with or
+/// without a valid identity before it. The second form reaches the code that runs after decryption.
 /// </summary>
 internal static class NoiseHandshakeTarget
 {
@@ -43,7 +43,7 @@ internal static class NoiseHandshakeTarget
         if (mode == 0)
         {
             handshake.Receive(reader.Rest);
-            Invariant.Holds(handshake.NextMessage() is { Length: > 0 }, "A responder that took the first message has no answer.");
+            Invariant.Holds(handshake.NextMessage() is { Length: > 0 }, "The responder accepted the first message but produced no reply.");
             return;
         }
 
@@ -76,13 +76,13 @@ internal static class NoiseHandshakeTarget
             );
         }
 
-        Invariant.Holds(handshake.IsComplete && partner.IsComplete, "The handshake took every message and is not complete.");
+        Invariant.Holds(handshake.IsComplete && partner.IsComplete, "The handshake accepted every message but did not complete.");
         var session = handshake.Finish();
         using (session.Send)
         using (session.Receive)
         {
-            Invariant.Holds(session.RemotePeer == Theirs.PeerId, "The handshake ended with another peer than the one that signed.");
-            Invariant.Holds(session.Muxer is null || Muxers.Contains(session.Muxer), "A muxer was chosen that was not offered.");
+            Invariant.Holds(session.RemotePeer == Theirs.PeerId, "The handshake completed with a different peer than the signer.");
+            Invariant.Holds(session.Muxer is null || Muxers.Contains(session.Muxer), "The selected muxer was not offered.");
         }
     }
 

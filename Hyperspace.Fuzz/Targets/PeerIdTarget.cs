@@ -5,7 +5,9 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Peer ids and public keys. First byte: multihash bytes, text, public key protobuf, raw public key with a signature.</summary>
+/// <summary>
+/// Fuzzes peer IDs and public keys. The first byte selects multihash bytes, text, a protobuf public key, or a raw public key with a signature.
+/// </summary>
 internal static class PeerIdTarget
 {
     private static readonly KeyPair Keys = KeyPair.FromSeed(Enumerable.Range(0, 32).Select(i => (byte)i).ToArray());
@@ -32,7 +34,7 @@ internal static class PeerIdTarget
         {
             case 0:
                 var id = PeerId.FromBytes(reader.Rest);
-                Invariant.Holds(id.Bytes.Span.SequenceEqual(reader.Rest), "The id's bytes are not those that were read.");
+                Invariant.Holds(id.Bytes.Span.SequenceEqual(reader.Rest), "The peer ID's bytes do not match the input.");
                 Check(id);
                 break;
             case 1:
@@ -44,13 +46,13 @@ internal static class PeerIdTarget
                 break;
             case 2:
                 var key = PublicKey.FromProtobuf(reader.Rest);
-                Invariant.Holds(key.ToProtobuf().AsSpan().SequenceEqual(reader.Rest), "The key's bytes are not those that were read.");
+                Invariant.Holds(key.ToProtobuf().AsSpan().SequenceEqual(reader.Rest), "The key's bytes do not match the input.");
                 Check(key.PeerId);
                 break;
             default:
                 var raw = PublicKey.FromRaw(reader.Bytes(32));
                 var verified = raw.Verify([], reader.Rest);
-                Invariant.Holds(!verified || reader.Rest.Length == 64, "A signature of another length than 64 was taken.");
+                Invariant.Holds(!verified || reader.Rest.Length == 64, "A signature that is not 64 bytes long was accepted.");
                 Check(raw.PeerId);
                 break;
         }
@@ -58,8 +60,8 @@ internal static class PeerIdTarget
 
     private static void Check(PeerId id)
     {
-        Invariant.Holds(PeerId.Parse(id.ToString()) == id, "The text form reads as another id.");
-        Invariant.Holds(PeerId.FromPublicKey(id.PublicKey) == id, "The key in the id has another id.");
+        Invariant.Holds(PeerId.Parse(id.ToString()) == id, "The text form parses to a different peer ID.");
+        Invariant.Holds(PeerId.FromPublicKey(id.PublicKey) == id, "The public key in the peer ID produces a different peer ID.");
     }
 
     private static IEnumerable<byte[]> Seeds()

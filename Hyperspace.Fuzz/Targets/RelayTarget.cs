@@ -9,8 +9,8 @@ using Hyperspace.Libp2p.Relay.Wire;
 namespace Hyperspace.Fuzz;
 
 /// <summary>
-/// Circuit Relay v2. First byte: messages between client and relay (0), and between relay and target (1), as they come on a stream; the
-/// answer to RESERVE as it came (2), and with a voucher that the relay signed around what the input says (3); an address (4).
+/// Fuzzes Circuit Relay v2. The first byte selects the input: a stream of messages between client and relay (0), a stream of messages between relay and target
+/// (1), a raw response to RESERVE (2), a response to RESERVE with a correctly signed voucher built from the input (3), or an address (4).
 /// </summary>
 internal static class RelayTarget
 {
@@ -23,7 +23,7 @@ internal static class RelayTarget
         {
             Expects = e => e is RelayProtocolException or RelayRefusedException or FormatException,
 
-            // A byte may be a whole message, empty, for which a reader, its task and the check's objects are made.
+            // // One byte can be a complete empty message, which allocates a reader, its task and the objects for the checks.
             AllocationPerByte = 4096,
             Dictionary =
             [
@@ -72,8 +72,8 @@ internal static class RelayTarget
                 var address = Multiaddr.FromBytes(bytes);
                 if (CircuitAddress.TryRead(address, out var circuit))
                 {
-                    Invariant.Holds(address.Components.Any(c => c.Protocol == "p2p-circuit"), "An address without a relay was read as one with.");
-                    Invariant.Holds(circuit.RelayAddress is null || circuit.RelayAddress.PeerId == circuit.Relay, "A relay's address names another peer.");
+                    Invariant.Holds(address.Components.Any(c => c.Protocol == "p2p-circuit"), "An address without a relay was parsed as a circuit address.");
+                    Invariant.Holds(circuit.RelayAddress is null || circuit.RelayAddress.PeerId == circuit.Relay, "The relay address contains a different peer ID.");
                 }
 
                 break;
@@ -88,25 +88,25 @@ internal static class RelayTarget
             var message = RelayMessages.ReadAsync(stream, parser, default).Now();
             var (peer, limit) = parts(message);
             _ = RelayMessages.PeerOf(peer);
-            Invariant.Holds(RelayMessages.AddressesOf(peer?.Addrs ?? []).Count <= RelayServiceLimits.MaxAddresses, "More addresses were read than the bound.");
+            Invariant.Holds(RelayMessages.AddressesOf(peer?.Addrs ?? []).Count <= RelayServiceLimits.MaxAddresses, "The number of decoded addresses exceeds the limit.");
             var read = RelayLimit.FromWire(limit);
-            Invariant.Holds(read.Duration >= TimeSpan.Zero, "A circuit's time is negative.");
-            Invariant.Holds(!read.IsLimited || RelayLimit.FromWire(read.ToWire()) == read, "A limit changed on the way.");
-            Invariant.Holds(parser.ParseFrom(message.ToByteArray()).Equals(message), "A message changed on the way.");
+            Invariant.Holds(read.Duration >= TimeSpan.Zero, "A circuit's duration limit is negative.");
+            Invariant.Holds(!read.IsLimited || RelayLimit.FromWire(read.ToWire()) == read, "A limit changed in a serialization round trip.");
+            Invariant.Holds(parser.ParseFrom(message.ToByteArray()).Equals(message), "A message changed in a serialization round trip.");
         }
     }
 
     private static void Judge(ByteStream stream)
     {
         var reservation = RelayReservation.Read(RelayMessages.ReadAsync(stream, HopMessage.Parser, default).Now(), RelayKeys.PeerId, Local, Now);
-        Invariant.Holds(reservation.Expires > Now, "A reservation was taken that is over.");
-        Invariant.Holds(reservation.Addresses.All(a => a.PeerId == RelayKeys.PeerId), "A relay gave an address of another peer.");
+        Invariant.Holds(reservation.Expires > Now, "An expired reservation was accepted.");
+        Invariant.Holds(reservation.Addresses.All(a => a.PeerId == RelayKeys.PeerId), "A reservation contains the address of a peer other than the relay.");
         Invariant.Holds(
             reservation.Voucher is null || (reservation.Voucher.Relay == RelayKeys.PeerId && reservation.Voucher.Peer == Local),
-            "A voucher was taken that is not about this peer."
+            "A voucher for a different peer or relay was accepted."
         );
         var wait = RelayReservation.RefreshAfter(Now, reservation.Expires);
-        Invariant.Holds(wait >= TimeSpan.FromSeconds(1) && wait < TimeSpan.FromDays(1), "A relay decides how often this peer asks.");
+        Invariant.Holds(wait >= TimeSpan.FromSeconds(1) && wait < TimeSpan.FromDays(1), "A relay set the reservation's refresh delay outside the allowed range.");
     }
 
     private static byte[] LengthOf(int length)

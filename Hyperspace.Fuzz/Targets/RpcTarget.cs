@@ -5,7 +5,10 @@ using Hyperspace.Libp2p.Rpc.Wire;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Frames of <c>/hyperspace/rpc/1.0.0</c>. First byte: a request, as the callee reads it; a response, as the caller does.</summary>
+/// <summary>
+/// Fuzzes the frames of <c>/hyperspace/rpc/1.0.0</c>. The first byte selects a request, parsed as the callee parses it, or a response, parsed as the caller
+/// parses it.
+/// </summary>
 internal static class RpcTarget
 {
     private static readonly RpcOptions Options = new();
@@ -13,7 +16,7 @@ internal static class RpcTarget
     public static FuzzTarget Create() =>
         new("rpc", Run, Seeds)
         {
-            // The caller takes a damaged response for a broken stream: InvalidProtocolBufferException is an IOException.
+            // // The caller treats a malformed response as a broken stream, because InvalidProtocolBufferException is an IOException.
             Expects = e => e is RpcException or InvalidProtocolBufferException,
             Dictionary =
             [
@@ -34,10 +37,10 @@ internal static class RpcTarget
         if ((reader.Byte() & 1) == 0)
         {
             var request = RpcFrames.ParseRequest(reader.Rest.ToArray(), Options);
-            Invariant.Holds(request.Method.Length > 0 && request.Method.Length <= Options.MaxMethodLength, "A method's name is empty or too long.");
+            Invariant.Holds(request.Method.Length > 0 && request.Method.Length <= Options.MaxMethodLength, "A method name is empty or too long.");
             var deadline = RpcFrames.DeadlineOf(request, Options);
-            Invariant.Holds(deadline > TimeSpan.Zero && deadline <= Options.MaxDeadline, "A deadline is out of bounds.");
-            Invariant.Holds(Request.Parser.ParseFrom(request.ToByteArray()).Equals(request), "A request changed on the way.");
+            Invariant.Holds(deadline > TimeSpan.Zero && deadline <= Options.MaxDeadline, "A deadline is out of range.");
+            Invariant.Holds(Request.Parser.ParseFrom(request.ToByteArray()).Equals(request), "A request changed in a serialization round trip.");
             return;
         }
 
@@ -45,10 +48,10 @@ internal static class RpcTarget
         if (response.FrameCase == Response.FrameOneofCase.Error)
         {
             var error = RpcFrames.ToException(response.Error);
-            Invariant.Holds(Enum.IsDefined(error.Status) && error.Message.Length <= 256, "An error has an unknown status or too long a text.");
+            Invariant.Holds(Enum.IsDefined(error.Status) && error.Message.Length <= 256, "An error has an unknown status, or its message is too long.");
         }
 
-        Invariant.Holds(Response.Parser.ParseFrom(response.ToByteArray()).Equals(response), "A response changed on the way.");
+        Invariant.Holds(Response.Parser.ParseFrom(response.ToByteArray()).Equals(response), "A response changed in a serialization round trip.");
     }
 
     private static IEnumerable<byte[]> Seeds()

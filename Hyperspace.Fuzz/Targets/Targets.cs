@@ -2,10 +2,10 @@ using Hyperspace.Fuzz.Engine;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Every decoder of the library that reads what a stranger wrote.</summary>
+/// <summary>The fuzz targets for every decoder in the library that reads untrusted input.</summary>
 public static class Targets
 {
-    /// <summary>The targets by their names' order of appearance on the wire.</summary>
+    /// <summary>All targets, in the order in which their protocols appear on the wire.</summary>
     public static IReadOnlyList<FuzzTarget> All { get; } =
     [
         FramingTarget.Create(),

@@ -2,12 +2,14 @@ using Hyperspace.Fuzz.Engine;
 
 namespace Hyperspace.Fuzz;
 
-/// <summary>Results of asynchronous decoders over streams that never wait: they are there at once, on the same thread.</summary>
+/// <summary>
+/// Extension methods that return the results of asynchronous decoders synchronously. The fuzzer's streams never block, so each task must already be complete.
+/// </summary>
 internal static class Waiting
 {
     public static T Now<T>(this ValueTask<T> task)
     {
-        Invariant.Holds(task.IsCompleted, "A decoder waited although all bytes were there.");
+        Invariant.Holds(task.IsCompleted, "A decoder did not complete synchronously although all bytes were available.");
         return task.GetAwaiter().GetResult();
     }
 

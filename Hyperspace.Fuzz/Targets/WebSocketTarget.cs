@@ -5,8 +5,8 @@ using Hyperspace.Libp2p.Transports;
 namespace Hyperspace.Fuzz;
 
 /// <summary>
-/// The way in by WebSocket. First byte: the head of a request, as the listener answers it; the head of a response, as the dialer judges
-/// it; a connection: request and frames in pieces. Second byte: size of the pieces.
+/// Fuzzes the WebSocket transport. The first byte selects a request head handled by the listener, a response head validated by the dialer, or a whole
+/// connection with a request and frames. The second byte sets the chunk size.
 /// </summary>
 internal static class WebSocketTarget
 {
@@ -21,7 +21,7 @@ internal static class WebSocketTarget
         {
             Expects = e => e is IOException,
 
-            // A head is read into a buffer of its largest size; the platform's WebSocket has its own.
+            // // The HTTP head is read into a buffer of its maximum size, and the platform's WebSocket has its own buffer.
             AllocationConstant = 256 * 1024,
             AllocationPerByte = 512,
             MaxLength = 9000,
@@ -63,17 +63,17 @@ internal static class WebSocketTarget
                 var (status, fields) = WebSocketUpgrade.Answer(reader.Rest);
                 Invariant.Holds(
                     status.Length > 4 && (fields.EndsWith("\r\n", StringComparison.Ordinal) && !fields.Contains("\r\n\r\n", StringComparison.Ordinal)),
-                    "An answer's head is none."
+                    "The HTTP response head is malformed."
                 );
                 Invariant.Holds(
                     !status.StartsWith("101", StringComparison.Ordinal) || reader.Rest.EndsWith("\r\n\r\n"u8),
-                    "A head that does not end was answered with an upgrade."
+                    "An incomplete request head was accepted for an upgrade."
                 );
                 break;
             case 1:
                 Invariant.Holds(
                     WebSocketUpgrade.Refusal(reader.Rest, Key) is not null || reader.Rest.IndexOf(Encoding.ASCII.GetBytes(WebSocketUpgrade.AcceptOf(Key))) >= 0,
-                    "An upgrade was taken without the proof."
+                    "An upgrade was accepted without a valid Sec-WebSocket-Accept value."
                 );
                 break;
             default:
@@ -92,13 +92,13 @@ internal static class WebSocketTarget
             var reading = stream.ReadAsync(buffer, default);
             if (!reading.IsCompleted)
             {
-                // The platform takes leave of a WebSocket that broke the rules and waits a moment for an answer, which cannot come here.
+                // // After a protocol violation, the platform's WebSocket sends a close frame and briefly waits for a reply, which never arrives here.
                 return;
             }
 
             var read = reading.Now();
             received += read;
-            Invariant.Holds(received < sent, "More came out than went in.");
+            Invariant.Holds(received < sent, "The stream returned more bytes than the input can contain.");
             if (read == 0)
             {
                 return;

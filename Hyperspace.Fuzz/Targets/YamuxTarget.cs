@@ -5,8 +5,8 @@ using Hyperspace.Libp2p.Yamux;
 namespace Hyperspace.Fuzz;
 
 /// <summary>
-/// A Yamux session. First byte: this side's role. Then steps: bytes of the remote, raw or as a frame whose fields the input
-/// chooses, and in between what the session's owner does: open, write, read, close, reset, ping, let time pass.
+/// Fuzzes a Yamux session. The first byte selects the local role, and the rest is a sequence of steps. A step delivers remote bytes, either raw or as a frame
+/// with fields from the input, or performs a local action: open, write, read, close, reset, ping or advance time.
 /// </summary>
 internal static class YamuxTarget
 {
@@ -67,7 +67,7 @@ internal static class YamuxTarget
                 case 6 when host.Pick(reader.Byte()) is { WriteClosed: false } stream:
                     var window = stream.SendWindow;
                     var written = session.Write(stream, Zeros.AsSpan(0, reader.UInt16()));
-                    Invariant.Holds((uint)written <= window && written <= Options.MaxFrame, "More was written than the remote's window or a frame allows.");
+                    Invariant.Holds((uint)written <= window && written <= Options.MaxFrame, "A write exceeded the remote window or the maximum frame size.");
                     break;
                 case 7 when host.Pick(reader.Byte()) is { } stream:
                     session.Consumed(stream, host.Take(stream, reader.UInt16() * 16u), now);
@@ -97,7 +97,9 @@ internal static class YamuxTarget
         }
     }
 
-    /// <summary>One frame of the remote: fields small more often than not, and as much data as the input still has.</summary>
+    /// <summary>
+    /// Delivers one remote frame whose header fields are read from the input and are usually small. The payload of a data frame consists of zeros.
+    /// </summary>
     private static void Frame(YamuxSession session, ref InputReader reader, TimeSpan now)
     {
         Span<byte> header = stackalloc byte[YamuxHeader.Size];
@@ -119,26 +121,26 @@ internal static class YamuxTarget
         session.Receive(header, now);
         if ((shape & 3) == 0 && (shape & 32) == 0)
         {
-            // The data's content means nothing to the session: zeros stand for it.
+            // // The session ignores the payload's content, so zeros are used.
             session.Receive(Zeros.AsSpan(0, (int)Math.Min(length, (uint)Zeros.Length)), now);
         }
     }
 
     private static IEnumerable<byte[]> Seeds() =>
         [
-            // A stream of the remote with data and FIN; answered, read, closed.
+            // // A remote stream with data and FIN, which is written to, read and closed.
             [0, 0, 1 | 24, 1, 2, 0, 0 | 8, 0, 2, 1, 0, 6, 0, 0, 100, 7, 0, 16, 0, 8, 0, 0, 1 | 24, 4, 2],
-            // A stream of ours: acknowledged, its window opened, data, reset.
+            // // A local stream that is acknowledged, gets a window update, carries data and is reset.
             [0, 5, 0, 1 | 8, 2, 1, 0x10, 0, 6, 0, 0xff, 0xff, 0, 0, 0, 1, 9, 9, 0],
-            // Pings either way, a tick, GoAway.
+            // // Pings in both directions, a tick and GoAway.
             [1, 11, 0, 2, 2, 0, 0, 0, 2, 1, 0, 7, 12, 0x75, 0x30, 12, 0x75, 0x30, 0, 3, 0, 0, 0],
-            // Raw bytes in pieces.
+            // // Raw bytes in chunks.
             [1, 4, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 4, 5, 0, 0, 0, 0, 0, 4, 7, 0, 0, 1, 0, 0, 0, 3, 4, 3, 1, 2, 3],
-            // Many streams of the remote.
+            // // Many remote streams.
             [1, .. Enumerable.Range(0, 12).SelectMany(i => new byte[] { 0, 1 | 24, 1, (byte)((2 * i) + 1) })],
         ];
 
-    /// <summary>Checks the order and the bounds of what a session tells its host.</summary>
+    /// <summary>A Yamux host that checks the order and limits of the session's callbacks.</summary>
     private sealed class CheckingHost : IYamuxHost
     {
         private readonly List<YamuxStream> _streams = [];
@@ -158,44 +160,44 @@ internal static class YamuxTarget
 
         public void Check(YamuxSession session)
         {
-            Invariant.Holds(session.Streams.Count(s => s.Inbound) <= Options.MaxInboundStreams, "The remote has more streams open than it may.");
-            Invariant.Holds(session.Streams.All(s => !s.Gone), "The session holds a stream that is gone.");
+            Invariant.Holds(session.Streams.Count(s => s.Inbound) <= Options.MaxInboundStreams, "The number of inbound streams exceeds the limit.");
+            Invariant.Holds(session.Streams.All(s => !s.Gone), "The session retains a removed stream.");
             Invariant.Holds(
                 session.Streams.Sum(s => (long)s.TargetWindow - YamuxOptions.InitialWindow) <= Options.WindowBudget,
-                "Windows grew past their budget."
+                "The receive windows exceed the window budget."
             );
         }
 
         public void Send(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
         {
             var read = YamuxHeader.Read(header);
-            Invariant.Holds(payload.Length == (read.Type == YamuxType.Data ? read.Length : 0), "A frame's header tells another length than it has.");
+            Invariant.Holds(payload.Length == (read.Type == YamuxType.Data ? read.Length : 0), "The length in a frame header does not match the payload.");
         }
 
         public void StreamOpened(YamuxStream stream)
         {
-            Invariant.Holds(stream.Inbound && !_streams.Contains(stream), "A stream was opened that was there already.");
+            Invariant.Holds(stream.Inbound && !_streams.Contains(stream), "An opened stream is outbound or already exists.");
             _streams.Add(stream);
         }
 
-        public void StreamAcknowledged(YamuxStream stream) => Invariant.Holds(!stream.Inbound, "The remote acknowledged its own stream.");
+        public void StreamAcknowledged(YamuxStream stream) => Invariant.Holds(!stream.Inbound, "The remote peer acknowledged its own stream.");
 
         public void DataReceived(YamuxStream stream, ReadOnlySpan<byte> data)
         {
-            Invariant.Holds(_streams.Contains(stream) && !_finished.Contains(stream), "Data came for a stream that is not there or is finished.");
+            Invariant.Holds(_streams.Contains(stream) && !_finished.Contains(stream), "Data was received for an unknown or finished stream.");
             _unread[stream] = _unread.GetValueOrDefault(stream) + (uint)data.Length;
-            Invariant.Holds(_unread[stream] <= stream.TargetWindow, "More is unread than a stream's window holds.");
+            Invariant.Holds(_unread[stream] <= stream.TargetWindow, "A stream's unread data exceeds its window.");
         }
 
         public void RemoteClosed(YamuxStream stream) => Invariant.Holds(_finished.Add(stream), "A stream finished twice.");
 
         public void StreamReset(YamuxStream stream)
         {
-            Invariant.Holds(_streams.Contains(stream) && stream.Gone, "A stream was reset that was not there, or still is.");
+            Invariant.Holds(_streams.Contains(stream) && stream.Gone, "A reset stream is unknown or was not removed.");
             _finished.Add(stream);
         }
 
-        public void WindowOpened(YamuxStream stream) => Invariant.Holds(_streams.Contains(stream), "The window of an unknown stream was opened.");
+        public void WindowOpened(YamuxStream stream) => Invariant.Holds(_streams.Contains(stream), "A window update was reported for an unknown stream.");
 
         public void RemoteGoingAway(uint reason) { }
     }

@@ -5,45 +5,45 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Benchmarks.Simulation.Attacks;
 
 /// <summary>
-/// Nodes that mean harm, and how they get in. The models follow the GossipSub v1.1 evaluation (arXiv:2007.02754), libp2p's
-/// gossipsub-hardening and go-libp2p-pubsub's spam tests. Attackers are classes of their own; honest peers run the router as it is.
+/// A simulated attack, which defines the malicious nodes and how they join the network. The models follow the GossipSub v1.1 evaluation (arXiv:2007.02754),
+/// libp2p's gossipsub-hardening and go-libp2p-pubsub's spam tests. Attackers are separate classes, and honest peers run the unmodified router.
 /// </summary>
 internal abstract class Attack
 {
-    /// <summary>What the payload of a message that a validator accepts begins with.</summary>
+    /// <summary>The first byte of a payload that validators accept.</summary>
     public const byte FitPayload = 0;
 
-    /// <summary>As on the command line.</summary>
+    /// <summary>The attack's name on the command line.</summary>
     public abstract string Name { get; }
 
-    /// <summary>What the attackers do, in a sentence.</summary>
+    /// <summary>A one-sentence description of the attackers' behavior.</summary>
     public abstract string Description { get; }
 
-    /// <summary>Attackers per honest peer.</summary>
+    /// <summary>The number of attackers per honest peer.</summary>
     public virtual double PerHonest => 1;
 
-    /// <summary>Honest peers find attackers when they look for peers to dial, as often as they find each other.</summary>
+    /// <summary>Whether honest peers discover and dial attackers as readily as they dial each other.</summary>
     public virtual bool Found => true;
 
-    /// <summary>Milliseconds between the joining of one honest peer and the next; 0: all at once.</summary>
+    /// <summary>The milliseconds between honest peers joining, or 0 if they all join at the same time.</summary>
     public virtual int JoinInterval => 0;
 
-    /// <summary>Messages published before that virtual time do not count.</summary>
+    /// <summary>The virtual time at which measurement starts. Messages published earlier are ignored.</summary>
     public long CountsFrom { get; protected set; }
 
-    /// <summary>The peer that the attack aims at, if it aims at one.</summary>
+    /// <summary>The peer that the attack targets, or null if it has no single target.</summary>
     public RouterNode? Victim { get; protected set; }
 
-    /// <summary>What the topic's validator says, where the attack needs one.</summary>
+    /// <summary>The topic validator, or null if the attack does not need one.</summary>
     public virtual Func<SignedMessage, Validation>? Validator => null;
 
-    /// <summary>The attackers.</summary>
+    /// <summary>The malicious nodes.</summary>
     protected List<GossipNode> Attackers { get; } = [];
 
-    /// <summary>Before the honest peers join.</summary>
+    /// <summary>Creates the attackers. Called before the honest peers join.</summary>
     public virtual void Prepare(GossipSimulation simulation, GossipScenario scenario)
     {
-        // Their numbers stand before the honest ones', so that their share is known from the start.
+        // // Attackers get the lowest node numbers, so their share is known from the start.
         var count = Math.Max(1, (int)(PerHonest * scenario.Peers));
         for (var i = 0; i < count; i++)
         {
@@ -51,7 +51,7 @@ internal abstract class Attack
         }
     }
 
-    /// <summary>When the honest peers have dialled: the attackers dial.</summary>
+    /// <summary>Connects the attackers to the network. Called after the honest peers have dialed.</summary>
     public virtual void Connect(GossipSimulation simulation, IReadOnlyList<GossipNode> honest)
     {
         foreach (var attacker in Attackers)
@@ -62,10 +62,10 @@ internal abstract class Attack
         simulation.ConnectAtRandom(Attackers, honest);
     }
 
-    /// <summary>Just before the first message.</summary>
+    /// <summary>Called just before the first message is published.</summary>
     public virtual void WarmedUp(GossipSimulation simulation) { }
 
-    /// <summary>Who publishes the next message; null leaves it to chance.</summary>
+    /// <summary>Returns the publisher of the next message, or null to use a random peer.</summary>
     public virtual RouterNode? Publisher(Random random) => null;
 
     protected abstract GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario);

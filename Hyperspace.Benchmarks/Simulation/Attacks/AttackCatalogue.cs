@@ -1,6 +1,6 @@
 namespace Hyperspace.Benchmarks.Simulation.Attacks;
 
-/// <summary>The attacks by name.</summary>
+/// <summary>The available attacks, keyed by name.</summary>
 internal static class AttackCatalogue
 {
     private static readonly Dictionary<string, Func<Attack>> Attacks = new Func<Attack>[]
@@ -22,6 +22,6 @@ internal static class AttackCatalogue
 
     public static IReadOnlyCollection<string> Names => Attacks.Keys;
 
-    /// <summary>A new attack of that name; null when there is none.</summary>
+    /// <summary>Creates the attack with the given name, or returns null if the name is unknown.</summary>
     public static Attack? Find(string name) => Attacks.TryGetValue(name, out var make) ? make() : null;
 }

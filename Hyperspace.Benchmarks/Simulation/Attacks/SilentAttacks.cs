@@ -4,10 +4,10 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Benchmarks.Simulation.Attacks;
 
-/// <summary>Attackers that pass nothing on.</summary>
+/// <summary>An attack in which the attackers drop messages instead of forwarding them.</summary>
 internal abstract class SilentAttack : Attack
 {
-    /// <summary>Whether the attackers keep a message to themselves.</summary>
+    /// <summary>Returns whether the attackers drop the given message.</summary>
     protected virtual bool Swallows(SignedMessage message) => true;
 
     protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario) => new SilentNode(simulation, number, Swallows);
@@ -17,12 +17,12 @@ internal sealed class SybilAttack : SilentAttack
 {
     public override string Name => "sybil";
 
-    public override string Description => "Two made-up identities for each honest peer, mixed with them everywhere, join the meshes and pass nothing on.";
+    public override string Description => "Two Sybil identities per honest peer spread throughout the network, join the meshes and forward nothing.";
 
     public override double PerHonest => 2;
 }
 
-/// <summary>All attackers crowd around one peer.</summary>
+/// <summary>An attack in which all attackers connect to a single victim.</summary>
 internal abstract class EclipseAttack : SilentAttack
 {
     public override double PerHonest => 0.5;
@@ -43,14 +43,14 @@ internal sealed class EclipsePeerAttack : EclipseAttack
 {
     public override string Name => "eclipse-peer";
 
-    public override string Description => "Half as many identities as there are honest peers all graft one peer, to be all that it hears.";
+    public override string Description => "One attacker per two honest peers grafts a single victim, to become its only source of messages.";
 }
 
 internal sealed class EclipsePublisherAttack : EclipseAttack
 {
     public override string Name => "eclipse-publisher";
 
-    public override string Description => "The same around the only peer that publishes, so that nobody hears it.";
+    public override string Description => "One attacker per two honest peers grafts the only publisher, to keep its messages from reaching any other peer.";
 
     public override RouterNode? Publisher(Random random) => Victim;
 }
@@ -59,7 +59,7 @@ internal sealed class CensorAttack : SilentAttack
 {
     public override string Name => "censor";
 
-    public override string Description => "As many attackers as honest peers pass on everything but one peer's messages; every other message is that peer's.";
+    public override string Description => "One attacker per honest peer forwards everything except the victim's messages. The victim publishes half of all messages.";
 
     protected override bool Swallows(SignedMessage message) => message.From.SequenceEqual(Victim!.Id.Bytes.Span);
 
@@ -77,7 +77,7 @@ internal sealed class CovertFlashAttack : SilentAttack
     public override string Name => "covert-flash";
 
     public override string Description =>
-        "As many attackers as honest peers serve well for half the time, and then all fall silent at once; only what is published after that counts.";
+        "One attacker per honest peer behaves correctly for half of the run, and then all stop forwarding simultaneously. Only later messages are measured.";
 
     private GossipScenario? _scenario;
 
@@ -103,7 +103,7 @@ internal sealed class ColdBootAttack : SilentAttack
     public override string Name => "cold-boot";
 
     public override string Description =>
-        "Twice as many attackers as honest peers are there first, joined to each other; honest peers come one by one and find mostly them.";
+        "Two attackers per honest peer join first and connect to each other. Honest peers then join one at a time and discover mostly attackers.";
 
     public override double PerHonest => 2;
 
@@ -131,7 +131,7 @@ internal sealed class ColocationAttack : SilentAttack
 
     public override string Name => "colocation";
 
-    public override string Description => "As many identities as honest peers, all from one address, join the meshes and pass nothing on.";
+    public override string Description => "One identity per honest peer joins the meshes and forwards nothing. All identities share one IP address.";
 
     protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario) =>
         new SilentNode(simulation, number, Swallows, OneHost);

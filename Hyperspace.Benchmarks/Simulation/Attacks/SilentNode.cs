@@ -5,8 +5,8 @@ using Hyperspace.Libp2p.GossipSub;
 namespace Hyperspace.Benchmarks.Simulation.Attacks;
 
 /// <summary>
-/// Takes its place in meshes as the router does, and lets vanish what it should pass on. It announces nothing either: a
-/// promise that it breaks would give it away.
+/// An attacker that joins meshes like a normal router but drops the messages it should forward. It also sends no IHAVE announcements, because broken promises
+/// would expose it.
 /// </summary>
 internal sealed class SilentNode(GossipSimulation network, int number, Func<SignedMessage, bool> swallows, IPAddress? address = null)
     : RouterNode(network, number, address)
@@ -14,7 +14,7 @@ internal sealed class SilentNode(GossipSimulation network, int number, Func<Sign
     /// <inheritdoc/>
     public override bool Honest => false;
 
-    /// <summary>Until then it behaves.</summary>
+    /// <summary>Whether the attack is active. While this is false, the node behaves honestly.</summary>
     public bool Active { get; set; } = true;
 
     protected override bool Passes(ref GossipEffect effect)

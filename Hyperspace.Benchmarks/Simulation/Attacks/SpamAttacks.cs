@@ -5,14 +5,14 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Benchmarks.Simulation.Attacks;
 
-/// <summary>Attackers that send too much of something: one for twenty honest peers.</summary>
+/// <summary>An attack in which the attackers flood their neighbors. There is one attacker per 20 honest peers.</summary>
 internal abstract class SpamAttack : Attack
 {
     public override double PerHonest => 0.05;
 
     protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario) => new SpamNode(simulation, number, Spam);
 
-    /// <summary>What the neighbours get at one heartbeat.</summary>
+    /// <summary>Sends one heartbeat's spam to the given neighbors.</summary>
     protected abstract void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to);
 }
 
@@ -20,7 +20,7 @@ internal sealed class IHaveSpamAttack : SpamAttack
 {
     public override string Name => "ihave-spam";
 
-    public override string Description => "Announce messages that do not exist, 12 RPCs of 10 ids per heartbeat, so that peers ask for them.";
+    public override string Description => "Attackers announce nonexistent messages in 12 RPCs of 10 IDs per heartbeat, so that peers request them.";
 
     protected override void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to)
     {
@@ -36,7 +36,7 @@ internal sealed class IWantSpamAttack : SpamAttack
     public override string Name => "iwant-spam";
 
     public override string Description =>
-        "Ask for the same messages over and over, four times per heartbeat, and for some that do not exist, so that peers send and send.";
+        "Attackers request the same messages four times per heartbeat, along with nonexistent ones, so that peers keep resending them.";
 
     protected override void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to)
     {
@@ -52,7 +52,7 @@ internal sealed class GraftSpamAttack : SpamAttack
 {
     public override string Name => "graft-spam";
 
-    public override string Description => "Prune and graft at every heartbeat, back-off or not, and graft fifty topics that nobody knows.";
+    public override string Description => "Attackers prune and graft on every heartbeat, ignoring the backoff, and graft 50 unknown topics.";
 
     protected override void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to)
     {
@@ -65,7 +65,7 @@ internal sealed class IDontWantSpamAttack : SpamAttack
 {
     public override string Name => "idontwant-spam";
 
-    public override string Description => "Refuse every message that was heard, and 600 per heartbeat that do not exist, so that peers remember them.";
+    public override string Description => "Attackers send IDONTWANT for every received message and for 600 nonexistent ones per heartbeat, so that peers store the IDs.";
 
     protected override void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to)
     {
@@ -80,7 +80,7 @@ internal sealed class InvalidMessagesAttack : Attack
     public override string Name => "invalid-messages";
 
     public override string Description =>
-        "Send two messages per heartbeat to every neighbour: one with a broken signature, one that the topic's validator rejects.";
+        "Attackers send two messages per heartbeat to every neighbor: one with an invalid signature and one that the topic validator rejects.";
 
     public override double PerHonest => 0.05;
 
@@ -88,7 +88,7 @@ internal sealed class InvalidMessagesAttack : Attack
 
     protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario)
     {
-        // Signed ahead: what the attacker spends on them is of no interest.
+        // // Sign the messages in advance, because the attacker's own cost is not measured.
         var unfit = Enumerable.Range(0, 50).Select(_ => simulation.Sign(number, [Unfit, 1, 2, 3])).ToList();
         var forged = unfit.ConvertAll(m => Tampered(m, scenario.Parameters));
         return new SpamNode(simulation, number, (attacker, to) =>
@@ -103,7 +103,7 @@ internal sealed class InvalidMessagesAttack : Attack
         var bytes = message.Encoded.ToArray();
         bytes[bytes.AsSpan().IndexOf(message.Data.Span) + 1] ^= 1;
         return SignedMessage.Parse(bytes, new TopicTable(), parameters.MaxTopicLength, parameters.MessageIdForm)
-            ?? throw new InvalidOperationException("A tampered message still parses.");
+            ?? throw new InvalidOperationException("The tampered message could not be parsed.");
     }
 }
 
@@ -112,7 +112,8 @@ internal sealed class BrokenPromisesAttack : SpamAttack
     public override string Name => "broken-promises";
 
     public override string Description =>
-        "Announce every message to all neighbours the moment it is heard, and some that do not exist, and neither pass on nor send what is asked for.";
+        "Attackers immediately announce every received message, and some nonexistent ones, to all neighbors. "
+            + "They neither forward messages nor respond to requests.";
 
     public override double PerHonest => 0.25;
 

@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Benchmarks.Simulation.Attacks;
 
-/// <summary>Serves as the router does, and besides sends every neighbour at every heartbeat what it should not.</summary>
+/// <summary>An attacker that behaves like a normal router and also sends spam to every neighbor on each heartbeat.</summary>
 internal sealed class SpamNode(GossipSimulation network, int number, Action<SpamNode, IReadOnlyCollection<PeerId>> spam) : RouterNode(network, number)
 {
     private const int Remembered = 20;
@@ -13,12 +13,14 @@ internal sealed class SpamNode(GossipSimulation network, int number, Action<Spam
     /// <inheritdoc/>
     public override bool Honest => false;
 
-    /// <summary>Messages heard lately.</summary>
+    /// <summary>The most recently received messages.</summary>
     public IReadOnlyCollection<SignedMessage> Received => _received;
 
     public Random Random { get; } = new(network.NextSeed());
 
-    /// <summary>What it does when it hears a message, before the router hears it; false keeps it from the router.</summary>
+    /// <summary>
+    /// A callback that runs for each new message before the router receives it. If the callback returns false, the router does not receive the message.
+    /// </summary>
     public Func<SpamNode, SignedMessage, bool>? OnMessage { get; init; }
 
     public override void Heartbeat()
@@ -56,7 +58,7 @@ internal sealed class SpamNode(GossipSimulation network, int number, Action<Spam
         }
     }
 
-    /// <summary>Ids of messages that nobody ever published.</summary>
+    /// <summary>Creates random IDs for messages that were never published.</summary>
     public List<ReadOnlyMemory<byte>> InventedIds(int count)
     {
         var ids = new List<ReadOnlyMemory<byte>>(count);

@@ -2,12 +2,12 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Benchmarks.Simulation.Attacks;
 
-/// <summary>The router without its scores, to see what they are good for.</summary>
+/// <summary>Router parameters that disable peer scoring, used to measure the benefit of scoring.</summary>
 internal static class Unscored
 {
     private static readonly TopicScoreParameters NoTopic = TopicScoreParameters.InvalidMessagesOnly with { TopicWeight = 0, InvalidMessagesWeight = 0 };
 
-    /// <summary>The defaults with all weights at 0.</summary>
+    /// <summary>The default parameters with all score weights set to 0.</summary>
     public static GossipSubParameters Parameters { get; } =
         new()
         {

@@ -3,7 +3,9 @@ using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Benchmarks.Simulation.Dht;
 
-/// <summary>One <see cref="KademliaQuery"/> in the simulated network: its effects become packets, packets and time its events.</summary>
+/// <summary>
+/// Drives one <see cref="KademliaQuery"/> in the simulated network. It turns the query's effects into packets, and turns packets and timers into query events.
+/// </summary>
 internal sealed class DhtLookup
 {
     private readonly DhtNetwork _network;
@@ -28,21 +30,21 @@ internal sealed class DhtLookup
         _query = new KademliaQuery(DhtKey.Of(key.Span), from.Id, limits, network.Time.GetUtcNow());
     }
 
-    /// <summary>Sees every effect of the query.</summary>
+    /// <summary>A callback that is invoked for every effect of the query.</summary>
     public Action<QueryEffect>? Watch { get; init; }
 
-    /// <summary>Called once at the end.</summary>
+    /// <summary>A callback that is invoked once when the lookup completes.</summary>
     public Action<DhtLookup>? Done { get; init; }
 
-    /// <summary>True when it looks for a value, and ends when a quorum has answered with one.</summary>
+    /// <summary>Whether the lookup searches for a value and ends when a quorum of peers has returned one.</summary>
     public bool SeeksValue { get; init; }
 
     public bool Ended { get; private set; }
 
-    /// <summary>Virtual milliseconds from start to end.</summary>
+    /// <summary>The duration of the lookup, in virtual milliseconds.</summary>
     public long Milliseconds { get; private set; }
 
-    /// <summary>Virtual milliseconds from start to the first value; null when there was none.</summary>
+    /// <summary>The virtual milliseconds until the first value arrived, or null if no value arrived.</summary>
     public long? FirstValue { get; private set; }
 
     public IReadOnlyList<PeerId> Closest => _query.Closest;
@@ -51,7 +53,7 @@ internal sealed class DhtLookup
 
     public int Hops => _query.Hops;
 
-    /// <summary>Begins.</summary>
+    /// <summary>Starts the lookup.</summary>
     public void Start()
     {
         _network.Time.After((long)_network.Options.QueryTimeout.TotalMilliseconds, Tick);
@@ -69,7 +71,8 @@ internal sealed class DhtLookup
                     Ask(peer);
                     break;
                 case QueryEffect.GiveUp(var peer) when !_query.IsFinished:
-                    // Whoever is down cannot be dialled; a packet that was lost is held against the peer only when more are.
+                    // // An offline peer cannot be dialed, so it is removed. A lost packet only counts as a failure, and several failures are needed for
+                    // removal.
                     _from.Server.Table = _network.Find(peer) is { Up: true } ? _from.Server.Table.Failed(peer) : _from.Server.Table.Removed(peer);
                     break;
                 case QueryEffect.Finished:

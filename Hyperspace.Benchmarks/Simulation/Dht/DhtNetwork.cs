@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Benchmarks.Simulation.Dht;
 
-/// <summary>A peer of the simulated DHT: its routing table and records, as the server keeps them.</summary>
+/// <summary>A peer in the simulated DHT, whose server holds its routing table and records.</summary>
 internal sealed class DhtNode(int number, PeerId id, KademliaServer server, AddressBlock? group)
 {
     public int Number { get; } = number;
@@ -14,18 +14,18 @@ internal sealed class DhtNode(int number, PeerId id, KademliaServer server, Addr
 
     public KademliaServer Server { get; set; } = server;
 
-    /// <summary>Where it is, for the tables' diversity.</summary>
+    /// <summary>The peer's address block, which routing tables use to enforce diversity.</summary>
     public AddressBlock? Group { get; } = group;
 
     public bool Up { get; set; } = true;
 
-    /// <summary>What the peer answers instead of the truth; null for an honest one.</summary>
+    /// <summary>A function that returns false lookup results, or null if the peer is honest.</summary>
     public Func<DhtKey, IReadOnlyList<PeerId>>? Lie { get; set; }
 }
 
 /// <summary>
-/// Kademlia's tables, stores and queries under virtual time: requests and answers cross the <see cref="NetworkModel"/>, and
-/// whoever is down or whose packet is lost does not answer. Messages are not encoded; sockets and streams are not there.
+/// Simulates Kademlia's routing tables, stores and queries in virtual time. Requests and responses pass through the <see cref="NetworkModel"/>. A request gets
+/// no response if the peer is offline or a packet is lost. Message encoding, sockets and streams are not simulated.
 /// </summary>
 internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaOptions? options = null)
 {
@@ -34,26 +34,26 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
     private readonly List<DhtNode> _nodes = [];
     private readonly Dictionary<PeerId, DhtNode> _byId = [];
 
-    /// <summary>The clock.</summary>
+    /// <summary>The virtual clock.</summary>
     public VirtualTime Time { get; } = new();
 
-    /// <summary>Settings of every peer and query.</summary>
+    /// <summary>The options for every peer and query.</summary>
     public KademliaOptions Options { get; } =
         (options ?? new KademliaOptions()) with
         {
             Validators = new Dictionary<string, IRecordValidator> { ["sim"] = new AnyValue() },
         };
 
-    /// <summary>All peers that ever joined.</summary>
+    /// <summary>All peers that have ever joined.</summary>
     public IReadOnlyList<DhtNode> Nodes => _nodes;
 
-    /// <summary>Requests that were sent.</summary>
+    /// <summary>The number of requests sent.</summary>
     public long Requests { get; set; }
 
-    /// <summary>The peer of an id; null for an invented one.</summary>
+    /// <summary>Returns the node with the given ID, or null if no such node exists.</summary>
     public DhtNode? Find(PeerId peer) => _byId.GetValueOrDefault(peer);
 
-    /// <summary>A peer that is up, other than <paramref name="but"/>.</summary>
+    /// <summary>Returns a random honest, online peer other than <paramref name="but"/>.</summary>
     public DhtNode Any(DhtNode? but = null)
     {
         while (true)
@@ -66,7 +66,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
         }
     }
 
-    /// <summary>Adds peers one after the other; each knows one that was there before and looks itself up.</summary>
+    /// <summary>Adds peers one at a time. Each bootstraps from one existing peer and looks up its own ID.</summary>
     public void Join(int count)
     {
         for (var i = 0; i < count; i++)
@@ -74,7 +74,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
             var number = _nodes.Count;
             var id = SimulatedPeers.Id(number);
 
-            // Every peer in a /16 of its own.
+            // // Each peer has its own /16.
             var group = AddressBlock.Of(new IPAddress([(byte)(20 + (number >> 8)), (byte)number, 1, 1]));
             var node = new DhtNode(number, id, NewServer(id), group);
             var known = number == 0 ? null : Any();
@@ -84,7 +84,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
         }
     }
 
-    /// <summary>A peer that was down comes back without what it knew, but for one peer.</summary>
+    /// <summary>Brings an offline peer back online with empty state and one bootstrap peer.</summary>
     public void Return(DhtNode node)
     {
         node.Server = NewServer(node.Id);
@@ -93,7 +93,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
         lookup?.Start();
     }
 
-    /// <summary>Every peer that is up looks itself up, as it does every few minutes.</summary>
+    /// <summary>Makes every online peer look up its own ID, as real peers do every few minutes.</summary>
     public void Refresh()
     {
         foreach (var node in _nodes.Where(n => n.Up))
@@ -102,22 +102,22 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
         }
     }
 
-    /// <summary>A lookup of a key by a peer; it is not begun.</summary>
+    /// <summary>Creates a lookup of a key from the given peer, without starting it.</summary>
     public DhtLookup LookupOf(DhtNode from, ReadOnlyMemory<byte> key) => new(this, from, key);
 
-    /// <summary>Begins a lookup and lets time pass until it ends.</summary>
+    /// <summary>Starts a lookup and advances virtual time until it completes.</summary>
     public DhtLookup Run(DhtLookup lookup)
     {
         lookup.Start();
         if (!Time.RunUntil(long.MaxValue / 4, () => lookup.Ended))
         {
-            throw new InvalidOperationException("A lookup did not end.");
+            throw new InvalidOperationException("A lookup did not complete.");
         }
 
         return lookup;
     }
 
-    /// <summary>The peers that are up nearest to a key, whoever knows them.</summary>
+    /// <summary>Returns the online peers that are closest to a key, regardless of any routing table.</summary>
     public List<PeerId> Truth(DhtNode from, ReadOnlyMemory<byte> key)
     {
         var target = DhtKey.Of(key.Span);
@@ -125,8 +125,8 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
     }
 
     /// <summary>
-    /// Sends a request from one peer to another; <paramref name="serve"/> runs there, <paramref name="answered"/> back here. Nothing
-    /// happens when a packet is lost or the peer is down.
+    /// Sends a request from one peer to another. <paramref name="serve"/> runs on the receiver, and <paramref name="answered"/> then runs on the sender. No
+    /// response arrives if a packet is lost or the peer is offline.
     /// </summary>
     public void Send<T>(DhtNode from, PeerId to, Func<DhtNode, T> serve, Action<T> answered)
     {
@@ -159,7 +159,10 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
         });
     }
 
-    /// <summary>One peer notes that another is alive; for a full bucket whose oldest peer was not seen for long, that one is pinged.</summary>
+    /// <summary>
+    /// Records in a peer's routing table that another peer is alive. If the bucket is full and its oldest peer has not been seen recently, pings that oldest
+    /// peer.
+    /// </summary>
     public void Meet(DhtNode node, DhtNode other)
     {
         var now = Time.GetUtcNow();
@@ -195,7 +198,7 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
         return wait ? Run(lookup) : lookup;
     }
 
-    // Addresses are for dialling: none are needed here.
+    // // Addresses are only needed for dialing, which is not simulated.
     private KademliaServer NewServer(PeerId id) => new(id, Options, static _ => []);
 
     private sealed class AnyValue : IRecordValidator

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Hyperspace.Benchmarks.Simulation.Dht;
 
-/// <summary>What a <see cref="DhtScenario"/> showed.</summary>
+/// <summary>The results of a <see cref="DhtScenario"/>.</summary>
 internal sealed record DhtReport
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);
@@ -20,32 +20,32 @@ internal sealed record DhtReport
 
     public required int DisjointPaths { get; init; }
 
-    /// <summary>Share of the lookups that found the value.</summary>
+    /// <summary>The fraction of lookups that found the value.</summary>
     public required double Success { get; init; }
 
-    /// <summary>The longest chain of answers that led to one of the closest peers, averaged over the lookups.</summary>
+    /// <summary>The longest chain of responses that led to one of the closest peers, averaged over all lookups.</summary>
     public required double Hops { get; init; }
 
     public required int MaxHops { get; init; }
 
-    /// <summary>log2(N)/2 + 2: what the mean of <see cref="Hops"/> must not exceed.</summary>
+    /// <summary>The upper bound for the mean <see cref="Hops"/>, which is log2(N)/2 + 2.</summary>
     public double HopsBound => (Math.Log2(Peers) / 2) + 2;
 
-    /// <summary>Requests and answers per lookup.</summary>
+    /// <summary>The mean number of requests and responses per lookup.</summary>
     public required double Messages { get; init; }
 
-    /// <summary>Peers that took a record, per put.</summary>
+    /// <summary>The mean number of peers that stored a record, per put.</summary>
     public required double Holders { get; init; }
 
-    /// <summary>Virtual milliseconds until a lookup ended.</summary>
+    /// <summary>The median lookup duration, in virtual milliseconds.</summary>
     public required double P50Ms { get; init; }
 
     public required double P99Ms { get; init; }
 
-    /// <summary>Virtual milliseconds until the first value.</summary>
+    /// <summary>The median time until the first value arrived, in virtual milliseconds.</summary>
     public required double FirstValueP50Ms { get; init; }
 
-    /// <summary>Peers per routing table.</summary>
+    /// <summary>The mean number of peers per routing table.</summary>
     public required double TableSize { get; init; }
 
     public required double WallSeconds { get; init; }
@@ -54,7 +54,7 @@ internal sealed record DhtReport
 
     public string ToJson() => JsonSerializer.Serialize(this, CamelCase);
 
-    /// <summary>One row per run.</summary>
+    /// <summary>Formats the reports as a Markdown table with one row per run.</summary>
     public static string ToMarkdown(IEnumerable<DhtReport> reports) =>
         string.Join(
             '\n',
@@ -66,14 +66,14 @@ internal sealed record DhtReport
                 )
         );
 
-    /// <summary>The costs over the number of peers, as SVG.</summary>
+    /// <summary>Renders an SVG plot of cost against the number of peers.</summary>
     public static string Plot(IReadOnlyList<DhtReport> reports)
     {
         return SvgPlot.Render(
             "peers",
             [
                 new PlotPanel("hops", [Line("mean", static r => r.Hops), Line("log2(N)/2 + 2", static r => r.HopsBound)]),
-                new PlotPanel("messages per lookup", [Line("requests and answers", static r => r.Messages)]),
+                new PlotPanel("messages per lookup", [Line("requests and responses", static r => r.Messages)]),
                 new PlotPanel(
                     "virtual ms",
                     [

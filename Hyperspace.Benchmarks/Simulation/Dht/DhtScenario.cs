@@ -4,10 +4,12 @@ using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Benchmarks.Simulation.Dht;
 
-/// <summary>One experiment: a DHT forms, then records are put by random peers and got by others, and it is counted what that took.</summary>
+/// <summary>
+/// A DHT simulation. After the network forms, random peers store records and other peers look them up, and the cost of the lookups is measured.
+/// </summary>
 internal sealed record DhtScenario
 {
-    /// <summary>Between two lookups.</summary>
+    /// <summary>The interval between lookups, in virtual milliseconds.</summary>
     private const int IntervalMs = 500;
 
     public int Peers { get; init; } = 1000;
@@ -22,7 +24,7 @@ internal sealed record DhtScenario
 
     public KademliaOptions Options { get; init; } = new();
 
-    /// <summary>Runs it; <paramref name="progress"/> is told now and then where it stands.</summary>
+    /// <summary>Runs the simulation, and periodically reports its status to <paramref name="progress"/>.</summary>
     public DhtReport Run(Action<string>? progress = null)
     {
         var watch = Stopwatch.StartNew();
@@ -34,7 +36,7 @@ internal sealed record DhtScenario
         }
 
         network.Refresh();
-        progress?.Invoke($"Every peer looked itself up again, {watch.Elapsed.TotalSeconds:0.0} s.");
+        progress?.Invoke($"All peers refreshed their routing tables, {watch.Elapsed.TotalSeconds:0.0} s.");
         var random = new Random(Seed);
         if (Churn is { } churn)
         {
@@ -53,7 +55,7 @@ internal sealed record DhtScenario
                 puts++;
                 stored += holders;
 
-                // Another peer asks once the record lies where it should.
+                // // Another peer looks up the record after it has been stored.
                 network.Time.After(IntervalMs, () => new DhtLookup(network, network.Any(), key)
                     {
                         SeeksValue = true,
@@ -67,11 +69,11 @@ internal sealed record DhtScenario
             network.Time.Run(IntervalMs);
             if ((i + 1) % Math.Max(1, Lookups / 5) == 0)
             {
-                progress?.Invoke($"{i + 1} of {Lookups} lookups begun, {watch.Elapsed.TotalSeconds:0.0} s.");
+                progress?.Invoke($"{i + 1} of {Lookups} lookups started, {watch.Elapsed.TotalSeconds:0.0} s.");
             }
         }
 
-        // Who leaves in the middle of a lookup never ends it; its query's time-out is over by then.
+        // // A peer that leaves during a lookup never completes it. Its query has timed out by this deadline.
         network.Time.RunUntil(network.Time.Now + (2 * (long)Options.QueryTimeout.TotalMilliseconds), () => running == 0);
         var times = gets.Select(g => g.Milliseconds).Order().ToList();
         var first = gets.Where(g => g.FirstValue is not null).Select(g => g.FirstValue!.Value).Order().ToList();

@@ -1,15 +1,15 @@
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
-/// <summary>Who of those that should have got the messages did, when, and over how many links.</summary>
+/// <summary>Collects the delivery ratio, latencies and hop counts of messages at their expected receivers.</summary>
 internal sealed class DeliveryFigures
 {
     private readonly Dictionary<int, long> _latencies = [];
     private readonly Dictionary<int, long> _hops = [];
 
-    /// <summary>Pairs of a message and a peer that should get it.</summary>
+    /// <summary>The number of expected deliveries, counted once for each message and receiver.</summary>
     public long Expected { get; private set; }
 
-    /// <summary>Those that it reached.</summary>
+    /// <summary>The number of expected deliveries that succeeded.</summary>
     public long Delivered { get; private set; }
 
     public double Ratio => Expected == 0 ? 1 : (double)Delivered / Expected;
@@ -32,7 +32,7 @@ internal sealed class DeliveryFigures
         _hops[hops] = _hops.GetValueOrDefault(hops) + 1;
     }
 
-    /// <summary>The latency, in virtual milliseconds, that this share of the deliveries did not exceed.</summary>
+    /// <summary>Returns the latency, in virtual milliseconds, that the given fraction of deliveries did not exceed.</summary>
     public int Percentile(double share)
     {
         var left = (long)Math.Ceiling(share * Delivered);

@@ -1,6 +1,6 @@
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
-/// <summary>A connection between two nodes, for as long as it lives: dialled again, it is another one.</summary>
+/// <summary>A connection between two simulated nodes. Reconnecting creates a new link.</summary>
 internal sealed class GossipLink(GossipNode dialer, GossipNode listener, double latency)
 {
     private long _lastToDialer;
@@ -10,15 +10,17 @@ internal sealed class GossipLink(GossipNode dialer, GossipNode listener, double 
 
     public GossipNode Listener { get; } = listener;
 
-    /// <summary>Median one-way latency, in milliseconds.</summary>
+    /// <summary>The median one-way latency, in milliseconds.</summary>
     public double Latency { get; } = latency;
 
-    /// <summary>Neither end has closed it.</summary>
+    /// <summary>Whether neither end has closed the link.</summary>
     public bool Open { get; set; } = true;
 
     public GossipNode Other(GossipNode end) => ReferenceEquals(end, Dialer) ? Listener : Dialer;
 
-    /// <summary>When something that would arrive at <paramref name="at"/> does arrive: what one end sends never overtakes itself, as on TCP.</summary>
+    /// <summary>
+    /// Returns the actual arrival time of a packet that is due at <paramref name="at"/>. Packets in one direction arrive in order, as on TCP.
+    /// </summary>
     public long Arrival(GossipNode to, long at)
     {
         ref var last = ref ReferenceEquals(to, Dialer) ? ref _lastToDialer : ref _lastToListener;

@@ -4,33 +4,33 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
-/// <summary>One peer of a simulated network, from its joining to its leaving; one that comes back is another node with the same number.</summary>
+/// <summary>One peer in a simulated network, from the time it joins until it leaves. A peer that rejoins is a new node with the same number.</summary>
 internal abstract class GossipNode(GossipSimulation network, int number, IPAddress? address = null)
 {
-    /// <summary>Which peer of the network it is.</summary>
+    /// <summary>The peer's index in the network.</summary>
     public int Number { get; } = number;
 
     public PeerId Id { get; } = SimulatedPeers.Id(number);
 
-    /// <summary>Where its connections come from.</summary>
+    /// <summary>The source address of the node's connections.</summary>
     public IPAddress Address { get; } = address ?? new IPAddress([10, (byte)(number >> 16), (byte)(number >> 8), (byte)number]);
 
-    /// <summary>It joined and has not left.</summary>
+    /// <summary>Whether the node has joined and not left.</summary>
     public bool Up { get; set; }
 
-    /// <summary>When it joined, in virtual milliseconds.</summary>
+    /// <summary>The time at which the node joined, in virtual milliseconds.</summary>
     public long JoinedAt { get; set; }
 
-    /// <summary>Its open connections.</summary>
+    /// <summary>The node's open connections.</summary>
     public Dictionary<PeerId, GossipLink> Links { get; } = [];
 
-    /// <summary>Connections that it dialled, and dials under way.</summary>
+    /// <summary>The number of outbound connections, including dials in flight.</summary>
     public int Dialled { get; set; }
 
-    /// <summary>Connections that it wants to have dialled; fewer, and it dials at its next heartbeat.</summary>
+    /// <summary>The target number of outbound connections. If the node has fewer, it dials on its next heartbeat.</summary>
     public int WantsDialled { get; set; }
 
-    /// <summary>It runs our router and nothing else; attackers are not counted in any figure.</summary>
+    /// <summary>Whether the node runs only the unmodified router. Attackers are excluded from all figures.</summary>
     public virtual bool Honest => false;
 
     protected GossipSimulation Network { get; } = network;

@@ -5,76 +5,76 @@ using System.Text.Json.Serialization;
 
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
-/// <summary>What one scenario showed; only honest peers count.</summary>
+/// <summary>The results of one gossip simulation. Only honest peers are counted.</summary>
 internal sealed record GossipReport
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
-    /// <summary>Honest peers.</summary>
+    /// <summary>The number of honest peers.</summary>
     public required int Peers { get; init; }
 
     public required int Messages { get; init; }
 
     public required int Seed { get; init; }
 
-    /// <summary>Share of RPCs lost.</summary>
+    /// <summary>The fraction of RPCs that were lost.</summary>
     public required double Loss { get; init; }
 
-    /// <summary>Share of peers that left per minute.</summary>
+    /// <summary>The fraction of peers that left per minute.</summary>
     public required double Churn { get; init; }
 
     public string? Attack { get; init; }
 
     public int Attackers { get; init; }
 
-    /// <summary>Share of the expected deliveries that happened in time.</summary>
+    /// <summary>The fraction of expected deliveries that arrived in time.</summary>
     public required double Delivery { get; init; }
 
-    /// <summary>Pairs of a message and a peer that was there all its lifetime.</summary>
+    /// <summary>The number of expected deliveries: one for each message and each peer that was online for the message's whole lifetime.</summary>
     public required long Expected { get; init; }
 
-    /// <summary>The same for messages to and from the attack's victim.</summary>
+    /// <summary>The delivery ratio of messages to and from the attack's victim, or null if no such deliveries were expected.</summary>
     public double? VictimDelivery { get; init; }
 
-    /// <summary>Median of publish → delivery, in virtual ms.</summary>
+    /// <summary>The median latency from publication to delivery, in virtual milliseconds.</summary>
     public required int P50Ms { get; init; }
 
     public required int P99Ms { get; init; }
 
-    /// <summary>Mean number of links from author to receiver.</summary>
+    /// <summary>The mean number of links from author to receiver.</summary>
     public required double Hops { get; init; }
 
     public required int MaxHops { get; init; }
 
-    /// <summary>Further copies that a peer got of a message.</summary>
+    /// <summary>The mean number of duplicate copies that a peer received per message.</summary>
     public required double Duplicates { get; init; }
 
-    /// <summary>Bytes that a peer sent from the first message to the end.</summary>
+    /// <summary>The mean bytes sent per peer, from the first message to the end of the run.</summary>
     public required double BytesPerPeer { get; init; }
 
-    /// <summary>The part of them that was control.</summary>
+    /// <summary>The mean bytes of control traffic sent per peer, which are included in <see cref="BytesPerPeer"/>.</summary>
     public required double ControlBytesPerPeer { get; init; }
 
-    /// <summary>Mean size of a mesh at the end.</summary>
+    /// <summary>The mean mesh size at the end of the run.</summary>
     public required double MeshDegree { get; init; }
 
-    /// <summary>Share of honest peers' mesh places that attackers hold at the end.</summary>
+    /// <summary>The fraction of honest peers' mesh slots that attackers hold at the end of the run.</summary>
     public double? AttackersInMeshes { get; init; }
 
-    /// <summary>Mean score that honest peers give to the attackers that they are connected to, at the end.</summary>
+    /// <summary>The mean score that honest peers give their connected attackers at the end of the run.</summary>
     public double? AttackerScore { get; init; }
 
-    /// <summary>Virtual time from the first message to the end.</summary>
+    /// <summary>The virtual seconds from the first message to the end of the run.</summary>
     public required double VirtualSeconds { get; init; }
 
     public double WallSeconds { get; init; }
 
-    /// <summary>Managed memory at the end.</summary>
+    /// <summary>The managed memory at the end of the run, in MiB.</summary>
     public double MemoryMiB { get; init; }
 
     public string ToJson() => JsonSerializer.Serialize(this, CamelCase);
 
-    /// <summary>The heading of <see cref="ToRow"/>'s table.</summary>
+    /// <summary>The table header for the rows from <see cref="ToRow"/>.</summary>
     public static string Heading =>
         """
             | peers | loss | churn /min | attack | delivery | p50 ms | p99 ms | hops (max) | duplicates | kB sent per peer (control) | wall s |
@@ -89,7 +89,7 @@ internal sealed record GossipReport
                 + $"({ControlBytesPerPeer / 1000:#,0.0}) | {WallSeconds:0.0} |"
         );
 
-    /// <summary>A table of the runs, and a line on each.</summary>
+    /// <summary>Formats the reports as a Markdown table, followed by a summary line for each run.</summary>
     public static string ToMarkdown(IReadOnlyList<GossipReport> reports)
     {
         var text = new StringBuilder(Heading).Append('\n').AppendJoin('\n', reports.Select(static r => r.ToRow())).Append('\n');
@@ -101,7 +101,7 @@ internal sealed record GossipReport
         return text.ToString();
     }
 
-    /// <summary>The runs' costs over the number of peers, as SVG.</summary>
+    /// <summary>Renders an SVG plot of cost against the number of peers.</summary>
     public static string Plot(IReadOnlyList<GossipReport> reports)
     {
         PlotSeries Over(string name, Func<GossipReport, double> value) => new(name, [.. reports.Select(r => ((double)r.Peers, value(r)))]);
@@ -109,9 +109,9 @@ internal sealed record GossipReport
             "peers",
             [
                 new PlotPanel("latency, ms", [Over("p50", static r => r.P50Ms), Over("p99", static r => r.P99Ms)]),
-                new PlotPanel("links from author to receiver", [Over("mean", static r => r.Hops), Over("log D of N", static r => Math.Log(r.Peers, 6))]),
+                new PlotPanel("hops from author to receiver", [Over("mean", static r => r.Hops), Over("log D of N", static r => Math.Log(r.Peers, 6))]),
                 new PlotPanel("kB sent per peer", [Over("all", static r => r.BytesPerPeer / 1000), Over("control", static r => r.ControlBytesPerPeer / 1000)]),
-                new PlotPanel("further copies per message", [Over("duplicates", static r => r.Duplicates)]),
+                new PlotPanel("duplicates per message", [Over("duplicates", static r => r.Duplicates)]),
             ]
         );
     }
@@ -120,15 +120,16 @@ internal sealed record GossipReport
     {
         var text = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Peers:#,0} peers: {Expected:#,0} deliveries expected; mean mesh {MeshDegree:0.0}; {VirtualSeconds:0} virtual seconds; "
-                + $"{MemoryMiB:#,0} MiB managed at the end."
+            $"{Peers:#,0} peers: {Expected:#,0} deliveries expected; mean mesh size {MeshDegree:0.0}; {VirtualSeconds:0} virtual seconds; "
+                + $"{MemoryMiB:#,0} MiB of managed memory at the end."
         );
         return Attackers == 0
             ? text
             : text
                 + string.Create(
                     CultureInfo.InvariantCulture,
-                    $" {Attackers} attackers hold {AttackersInMeshes ?? 0:0.0%} of the honest meshes; their mean score is {AttackerScore ?? 0:0.0}."
+                    $" {Attackers} attackers hold {AttackersInMeshes ?? 0:0.0%} of the honest peers' mesh slots; their mean score is "
+                        + $"{AttackerScore ?? 0:0.0}."
                 );
     }
 }

@@ -5,8 +5,7 @@ using Hyperspace.Libp2p.GossipSub;
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
 /// <summary>
-/// One experiment: a network forms, messages are published by random peers, that have been there for a while, at even intervals, and it is counted whom
-/// they reached.
+/// A gossip simulation. After the network forms, random established peers publish messages at regular intervals, and the deliveries are counted.
 /// </summary>
 internal sealed record GossipScenario
 {
@@ -14,25 +13,25 @@ internal sealed record GossipScenario
 
     public int Messages { get; init; } = 100;
 
-    /// <summary>Connections that each peer dials.</summary>
+    /// <summary>The number of connections that each peer dials.</summary>
     public int Dials { get; init; } = 20;
 
-    /// <summary>Bytes of payload.</summary>
+    /// <summary>The payload size, in bytes.</summary>
     public int PayloadSize { get; init; } = 256;
 
-    /// <summary>Between two messages.</summary>
+    /// <summary>The interval between messages.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>From the joining of the last peer to the first message.</summary>
+    /// <summary>The time between the last peer joining and the first message.</summary>
     public TimeSpan WarmUp { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// The time in which a message must arrive. It is expected at the honest peers that are there all that time, and were
-    /// there for <see cref="MinAge"/> before.
+    /// The time within which a message must arrive. Delivery is expected at each honest peer that is online for this whole period and joined at least
+    /// <see cref="MinAge"/> earlier.
     /// </summary>
     public TimeSpan Lifetime { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time that a peer that joins is given to connect and find a mesh.</summary>
+    /// <summary>The time that a new peer is given to connect and form a mesh.</summary>
     public TimeSpan MinAge { get; init; } = TimeSpan.FromSeconds(5);
 
     public int Seed { get; init; } = 1;
@@ -41,14 +40,14 @@ internal sealed record GossipScenario
 
     public ChurnModel? Churn { get; init; }
 
-    /// <summary>In the middle of the messages the network is cut in two halves for so long; 0: never.</summary>
+    /// <summary>The duration for which the network is partitioned into two halves, halfway through the messages. Zero disables the partition.</summary>
     public TimeSpan Partition { get; init; }
 
     public Attack? Attack { get; init; }
 
     public GossipSubParameters Parameters { get; init; } = new();
 
-    /// <summary>Runs it; <paramref name="progress"/> is told now and then where it stands.</summary>
+    /// <summary>Runs the simulation, and periodically reports its status to <paramref name="progress"/>.</summary>
     public GossipReport Run(Action<string>? progress = null)
     {
         var watch = Stopwatch.StartNew();
@@ -61,7 +60,7 @@ internal sealed record GossipScenario
             honest.Add(simulation.Join(new RouterNode(simulation, simulation.Nodes.Count)));
             if (Attack is { JoinInterval: > 0 and var wait })
             {
-                // Each finds whom it dials among those that are there by then.
+                // // Each peer dials only the peers that have already joined.
                 honest[i].WantsDialled = Dials;
                 simulation.Run(wait);
             }
@@ -169,7 +168,7 @@ internal sealed record GossipScenario
                 return;
             }
 
-            // Who is cut off from the author, at first or at last, is not expected to get it.
+            // // No delivery is expected at a peer that is partitioned from the author at the start or end of the message's lifetime.
             side ??= simulation.Side;
             foreach (var node in simulation.Honest)
             {

@@ -2,20 +2,20 @@ namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
 internal sealed partial class GossipSimulation
 {
-    // TCP, security and muxer are negotiated in about three round trips.
+    // // Negotiating TCP, security and the muxer takes about three round trips.
     private const int HandshakeTrips = 6;
     private readonly HashSet<(int, int)> _dialling = [];
 
-    /// <summary>The network's peers by number; those that are away are not <see cref="GossipNode.Up"/>.</summary>
+    /// <summary>The network's peers, indexed by number. <see cref="GossipNode.Up"/> is false for offline peers.</summary>
     public List<GossipNode> Nodes { get; } = [];
 
-    /// <summary>The honest peers that are there.</summary>
+    /// <summary>The honest peers that are online.</summary>
     public IEnumerable<RouterNode> Honest => Nodes.Where(static n => n.Up && n.Honest).Cast<RouterNode>();
 
-    /// <summary>Which side of the cut a node is on, while there is one.</summary>
+    /// <summary>A function that returns a node's side of the partition, or null if the network is not partitioned.</summary>
     public Func<GossipNode, int>? Side { get; private set; }
 
-    /// <summary>Lets a node join, as a new peer or as one that comes back; it dials as it wants from its first heartbeat on.</summary>
+    /// <summary>Adds a new or returning node to the network. The node dials toward its target connection count from its first heartbeat.</summary>
     public T Join<T>(T node, int wantsDialled = 0)
         where T : GossipNode
     {
@@ -25,7 +25,7 @@ internal sealed partial class GossipSimulation
         }
         else if (Nodes[node.Number].Up)
         {
-            throw new InvalidOperationException($"Peer {node.Number} is there already.");
+            throw new InvalidOperationException($"Peer {node.Number} is already online.");
         }
 
         Nodes[node.Number] = node;
@@ -37,7 +37,7 @@ internal sealed partial class GossipSimulation
         return node;
     }
 
-    /// <summary>A node goes; its neighbours notice when the end of the connection reaches them.</summary>
+    /// <summary>Removes a node from the network. Its neighbors detect this when the connection close reaches them.</summary>
     public void Leave(GossipNode node)
     {
         foreach (var link in node.Links.Values.ToList())
@@ -48,7 +48,7 @@ internal sealed partial class GossipSimulation
         node.Up = false;
     }
 
-    /// <summary>Connects at once.</summary>
+    /// <summary>Connects two nodes immediately.</summary>
     public void Connect(GossipNode dialer, GossipNode listener)
     {
         if (!ReferenceEquals(dialer, listener) && !dialer.Links.ContainsKey(listener.Id))
@@ -58,7 +58,7 @@ internal sealed partial class GossipSimulation
         }
     }
 
-    /// <summary>Connects after the time that the handshakes take, if both are still there then.</summary>
+    /// <summary>Connects two nodes after the handshake delay, if both are still online.</summary>
     public void Dial(GossipNode dialer, GossipNode listener)
     {
         if (ReferenceEquals(dialer, listener) || dialer.Links.ContainsKey(listener.Id) || !_dialling.Add((dialer.Number, listener.Number)))
@@ -71,7 +71,7 @@ internal sealed partial class GossipSimulation
         _events.Schedule(Now + (long)Math.Ceiling(HandshakeTrips * link.Latency), new Event(EventKind.Open, null, link, null, 0));
     }
 
-    /// <summary>One end closes the connection: it knows at once, the other when it hears of it.</summary>
+    /// <summary>Closes a connection from one end. That end is notified immediately, and the other end after the network delay.</summary>
     public void Disconnect(GossipLink link, GossipNode by)
     {
         if (!link.Open)
@@ -86,8 +86,8 @@ internal sealed partial class GossipSimulation
     }
 
     /// <summary>
-    /// Cuts the network between the sides: what crosses is lost, dials across fail, and connections across break after the
-    /// 30 s in which keepalives go unanswered.
+    /// Partitions the network. Packets between the sides are lost, dials between them fail, and existing connections between them close after the 30 s
+    /// keepalive timeout.
     /// </summary>
     public void Partition(Func<GossipNode, int> side)
     {
@@ -109,7 +109,7 @@ internal sealed partial class GossipSimulation
         });
     }
 
-    /// <summary>Ends the partition. Peers find each other again as they dial.</summary>
+    /// <summary>Ends the partition. Peers reconnect as they dial.</summary>
     public void Heal() => Side = null;
 
     /// <summary>Starts churn among the honest peers.</summary>
@@ -130,7 +130,7 @@ internal sealed partial class GossipSimulation
         Next();
     }
 
-    /// <summary>An honest peer that is there and joined by then, at random.</summary>
+    /// <summary>Returns a random honest, online peer that joined by the given time, or null if none is found.</summary>
     public RouterNode? AnyHonest(Random random, long joinedBy = long.MaxValue)
     {
         for (var tries = 0; tries < 1000; tries++)
@@ -144,7 +144,7 @@ internal sealed partial class GossipSimulation
         return null;
     }
 
-    /// <summary>Nodes dial as many of the candidates as they want to have dialled, at once.</summary>
+    /// <summary>Immediately connects each dialer to random candidates until it reaches its target connection count.</summary>
     public void ConnectAtRandom(IReadOnlyList<GossipNode> dialers, IReadOnlyList<GossipNode> candidates)
     {
         foreach (var node in dialers)
@@ -191,7 +191,7 @@ internal sealed partial class GossipSimulation
         }
     }
 
-    /// <summary>A peer with too few connections dials others that it has heard of, which here is anybody.</summary>
+    /// <summary>Dials known peers if the node has too few connections. In the simulation, every peer is known.</summary>
     private void KeepDialled(GossipNode node)
     {
         for (var tries = 0; node.Dialled < node.WantsDialled && tries < 2 * node.WantsDialled; tries++)

@@ -6,14 +6,13 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
 /// <summary>
-/// A network of nodes in virtual time, in one thread and without sockets: the same seed gives the same run. RPCs travel as
-/// objects, never as bytes, but are counted with the sizes that the codec gives them. A message is signed once, by its author;
-/// that it holds is then known to all, so what is left out beside sockets is decoding and checking signatures.
-/// Events and links here; joining, leaving and dialling in <c>.Membership</c>.
+/// A deterministic, single-threaded network simulation in virtual time, without sockets. The same seed produces the same run. RPCs are passed as objects but
+/// counted at their encoded size. Each message is signed once by its author and then treated as verified by all nodes, so decoding and signature checks are not
+/// simulated. This file handles events and links. The <c>.Membership</c> file handles joining, leaving and dialing.
 /// </summary>
 internal sealed partial class GossipSimulation
 {
-    /// <summary>The topic that everybody subscribes to.</summary>
+    /// <summary>The topic that every node subscribes to.</summary>
     public const string Topic = "hyperspace/trajectories/simulated";
 
     private const int MaxControlRpcSize = 512 << 10;
@@ -48,27 +47,27 @@ internal sealed partial class GossipSimulation
 
     public GossipSubParameters Parameters { get; }
 
-    /// <summary>Judges every message at every node; null: all are accepted without asking.</summary>
+    /// <summary>The validator that every node applies to every message, or null to accept all messages without validation.</summary>
     public Func<SignedMessage, Validation>? Validator { get; set; }
 
-    /// <summary>Verified authors; shared, as verdicts are.</summary>
+    /// <summary>The cache of verified authors. All nodes share it, as they share signature verification results.</summary>
     public AuthorCache Authors { get; } = new();
 
-    /// <summary>The list that every router puts its effects into, one at a time.</summary>
+    /// <summary>The shared list to which routers append their effects, one router at a time.</summary>
     public List<GossipEffect> Effects { get; } = [];
 
-    /// <summary>Virtual milliseconds since the start.</summary>
+    /// <summary>The virtual milliseconds since the start.</summary>
     public long Now => _events.Now;
 
-    /// <summary>What honest peers have sent and got so far.</summary>
+    /// <summary>The traffic that honest peers have sent and received so far.</summary>
     public GossipTraffic Traffic { get; private set; }
 
-    /// <summary>Messages that are being followed.</summary>
+    /// <summary>The number of messages that are being tracked.</summary>
     public int Followed => _tracks.Count;
 
     public int NextSeed() => _random.Next();
 
-    /// <summary>Lets virtual time pass.</summary>
+    /// <summary>Advances virtual time and handles the events that become due.</summary>
     public void Run(long milliseconds)
     {
         var end = Now + milliseconds;
@@ -78,10 +77,10 @@ internal sealed partial class GossipSimulation
         }
     }
 
-    /// <summary>Has something done after so many virtual milliseconds.</summary>
+    /// <summary>Schedules an action to run after the given number of virtual milliseconds.</summary>
     public void After(long milliseconds, Action act) => _events.Schedule(Now + milliseconds, new Event(EventKind.Act, null, null, act, 0));
 
-    /// <summary>Has a node sign and publish a payload, and follows the message from then on.</summary>
+    /// <summary>Signs and publishes a payload from the given node, and starts tracking the message.</summary>
     public MessageTrack Publish(RouterNode author, ReadOnlySpan<byte> data)
     {
         var message = Sign(author.Number, data);
@@ -93,17 +92,17 @@ internal sealed partial class GossipSimulation
         return track;
     }
 
-    /// <summary>A message as that peer signs it.</summary>
+    /// <summary>Creates a message that is signed by the given peer.</summary>
     public SignedMessage Sign(int author, ReadOnlySpan<byte> data)
     {
         using var keys = SimulatedPeers.Keys(author);
         return SignedMessage.Sign(keys, new Author(SimulatedPeers.Id(author), keys.PublicKey), Topic, data, ++_sequence, Parameters.MessageIdForm);
     }
 
-    /// <summary>Follows a message no longer.</summary>
+    /// <summary>Stops tracking a message.</summary>
     public void Forget(MessageTrack track) => _tracks.Remove(track.Message);
 
-    /// <summary>A node's application got a message for the first time.</summary>
+    /// <summary>Records the first delivery of a message to a node's application.</summary>
     public void Delivered(GossipNode node, SignedMessage message, int hops)
     {
         if (_tracks.TryGetValue(message, out var track))
@@ -112,7 +111,7 @@ internal sealed partial class GossipSimulation
         }
     }
 
-    /// <summary>A node got messages that it had already.</summary>
+    /// <summary>Records that a node received duplicate messages.</summary>
     public void Duplicated(long count) => Traffic = Traffic with { Duplicates = Traffic.Duplicates + count };
 
     public void Send(GossipNode from, PeerId to, SignedMessage message)
@@ -149,7 +148,7 @@ internal sealed partial class GossipSimulation
         PersistAndReply(from, link, EventKind.Control, control, 0);
     }
 
-    /// <summary>Sends what an attacker made up; it passes through the codec, whose limits are a part of the defence.</summary>
+    /// <summary>Sends an RPC forged by an attacker. The RPC passes through the codec, because the codec's limits are part of the defense.</summary>
     public void SendForged(GossipNode from, IReadOnlyCollection<PeerId> to, GossipRpc control)
     {
         foreach (var frame in GossipRpcCodec.EncodeControl(control, MaxForgedRpcSize))
@@ -213,7 +212,7 @@ internal sealed partial class GossipSimulation
 
     private int SizeOf(GossipRpc control)
     {
-        // One heartbeat announces the same ids to several peers, and such RPCs are the most.
+        // // Cache the size: a heartbeat announces the same IDs to several peers, and these are the most common RPCs.
         var announcement = control is { IHave: [var ihave], Subscriptions: null, IWant: null, Graft: null, Prune: null, IDontWant: null } ? ihave.Ids : null;
         if (announcement is not null && ReferenceEquals(announcement, _lastIHave.Ids))
         {
@@ -237,7 +236,7 @@ internal sealed partial class GossipSimulation
     private readonly record struct Event(EventKind Kind, GossipNode? Node, GossipLink? Link, object? Payload, int Hops);
 }
 
-/// <summary>What honest peers have sent, with the sizes that it has on a stream, and how often they got a message again.</summary>
+/// <summary>The traffic sent by honest peers, at its encoded size, and the number of duplicates that they received.</summary>
 internal readonly record struct GossipTraffic(long Messages, long Controls, long Bytes, long ControlBytes, long Duplicates)
 {
     public static GossipTraffic operator -(GossipTraffic a, GossipTraffic b) =>

@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
-/// <summary>Days of virtual time with traffic and churn, to see that nothing grows.</summary>
+/// <summary>A soak test that simulates days of traffic and churn to check that no state grows without bound.</summary>
 internal sealed record GossipSoak
 {
     public int Peers { get; init; } = 60;
@@ -13,7 +13,7 @@ internal sealed record GossipSoak
 
     public int Dials { get; init; } = 8;
 
-    /// <summary>Between two messages, each by a random peer.</summary>
+    /// <summary>The interval between messages. Each message is published by a random peer.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(5);
 
     public ChurnModel Churn { get; init; } = new(0.02);
@@ -22,10 +22,10 @@ internal sealed record GossipSoak
 
     public int Seed { get; init; } = 1;
 
-    /// <summary>When to look, in hours; the end is always looked at.</summary>
+    /// <summary>The virtual hours at which to take samples. A sample is always taken at the end.</summary>
     public IReadOnlyList<double> LookAt { get; init; } = [1, 6, 12, 24];
 
-    /// <summary>Runs it; <paramref name="progress"/> gets a line for each look.</summary>
+    /// <summary>Runs the soak test, and reports one line per sample to <paramref name="progress"/>.</summary>
     public IReadOnlyList<SoakSample> Run(Action<string>? progress = null)
     {
         var watch = Stopwatch.StartNew();
@@ -100,18 +100,18 @@ internal sealed record GossipSoak
     }
 }
 
-/// <summary>One look at a soak run.</summary>
-/// <param name="Hour">When, in virtual hours.</param>
-/// <param name="HeapMiB">Managed memory of the whole process after a full collection.</param>
-/// <param name="Delivery">Share of the deliveries expected since the look before that happened.</param>
-/// <param name="Expected">How many those were.</param>
-/// <param name="Largest">For each count, that of the router in which it is largest.</param>
+/// <summary>One sample from a gossip soak test.</summary>
+/// <param name="Hour">The time of the sample, in virtual hours.</param>
+/// <param name="HeapMiB">The managed memory of the whole process after a full garbage collection, in MiB.</param>
+/// <param name="Delivery">The fraction of expected deliveries that succeeded since the previous sample.</param>
+/// <param name="Expected">The number of deliveries expected since the previous sample.</param>
+/// <param name="Largest">The maximum of each state size across all routers.</param>
 internal sealed record SoakSample(double Hour, double HeapMiB, double Delivery, long Expected, GossipRouterSizes Largest)
 {
-    /// <summary>The heading of <see cref="ToRow"/>'s table.</summary>
+    /// <summary>The table header for the rows from <see cref="ToRow"/>.</summary>
     public static string Heading =>
         """
-            | hour | heap MiB | delivery | most peers | topics | seen | cached | promises | back-offs | score records |
+            | hour | heap MiB | delivery | max peers | topics | seen | cached | promises | backoffs | score records |
             |--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|
             """;
 

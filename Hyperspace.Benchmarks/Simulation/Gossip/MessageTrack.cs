@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
-/// <summary>The way of one message through the network.</summary>
+/// <summary>Tracks the propagation of one message through the network.</summary>
 internal sealed class MessageTrack(SignedMessage message, GossipNode author, long publishedAt, int peers, int frameSize)
 {
     private readonly int[] _at = NewArray(peers);
@@ -14,13 +14,13 @@ internal sealed class MessageTrack(SignedMessage message, GossipNode author, lon
 
     public long PublishedAt { get; } = publishedAt;
 
-    /// <summary>Bytes of the RPC that carries it, length prefix included.</summary>
+    /// <summary>The size of the RPC that carries the message, in bytes, including the length prefix.</summary>
     public int FrameSize { get; } = frameSize;
 
-    /// <summary>How many links it crossed to reach a peer; 0 for its author and for those that it did not reach.</summary>
+    /// <summary>Returns the number of links that the message crossed to reach a peer, or 0 for the author and for peers that it did not reach.</summary>
     public int HopsTo(int peer) => _hops[peer];
 
-    /// <summary>Milliseconds from publishing to delivery; null when it was not delivered.</summary>
+    /// <summary>Returns the milliseconds from publication to delivery at a peer, or null if the message was not delivered.</summary>
     public int? LatencyTo(int peer) => _at[peer] < 0 ? null : _at[peer];
 
     public void Arrived(int peer, long now, int hops)

@@ -4,8 +4,7 @@ using Hyperspace.Libp2p.GossipSub;
 namespace Hyperspace.Benchmarks.Simulation.Gossip;
 
 /// <summary>
-/// A node that is the real <see cref="GossipSubRouter"/>; what <see cref="GossipSubService"/> does with sockets and a clock is done here
-/// with events.
+/// A simulated node that runs the real <see cref="GossipSubRouter"/>. Simulation events replace the sockets and clock of <see cref="GossipSubService"/>.
 /// </summary>
 internal class RouterNode : GossipNode
 {
@@ -70,14 +69,14 @@ internal class RouterNode : GossipNode
         Dispatch(0);
     }
 
-    /// <summary>Has the router do something, and does what it wants done.</summary>
+    /// <summary>Runs an action on the router and executes the resulting effects.</summary>
     public void Act(Action<RouterNode, List<GossipEffect>> act)
     {
         act(this, Network.Effects);
         Dispatch(0);
     }
 
-    /// <summary>What leaves the node of what its router wants to send; an attacker holds back or changes some of it.</summary>
+    /// <summary>Returns whether an outgoing effect is sent. Attackers override this method to drop or modify effects.</summary>
     protected virtual bool Passes(ref GossipEffect effect) => true;
 
     private void Dispatch(int hops)
