@@ -88,6 +88,9 @@ internal sealed class ApiClient : IDisposable
 
         return reply?["error"] is { } error
             ? throw new CommandException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>())
+            {
+                JsonRpcCode = error["code"]?.GetValue<int>(),
+            }
             : reply?["result"]?.DeepClone();
     }
 

@@ -12,6 +12,9 @@ internal sealed class CommandException(string message, string? code = null, int 
 
     public int ExitCode { get; } = exitCode;
 
+    /// <summary>The JSON-RPC error number, or null if the peer did not return this error.</summary>
+    public int? JsonRpcCode { get; init; }
+
     /// <summary>Creates a usage error for an invalid value on the command line or in the environment.</summary>
     public static CommandException Usage(string message) => new(message, "USAGE", UsageExitCode);
 }

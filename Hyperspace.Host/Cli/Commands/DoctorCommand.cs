@@ -4,6 +4,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
@@ -66,7 +67,7 @@ internal static class DoctorCommand
         {
             return (await client.CallAsync("node.diagnose", null, cancellationToken)).Deserialize<Diagnosis>(ApiJson.Options)!;
         }
-        catch (CommandException e) when (e.Message.StartsWith("There is no method", StringComparison.Ordinal))
+        catch (CommandException e) when (e.JsonRpcCode == JsonRpcException.MethodNotFound)
         {
             return Findings.Of(
                 ["peer"],
