@@ -3,17 +3,17 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Streams that stand still until vouchers come; belongs to one actor.</summary>
-/// <param name="timers">The actor's.</param>
+/// <summary>Tracks metered streams that are paused until the payer sends more vouchers. An instance belongs to a single actor.</summary>
+/// <param name="timers">The owning actor's timer scheduler.</param>
 internal sealed class BalanceWaiters(ITimerScheduler timers)
 {
     private readonly Dictionary<long, (MeteringCommands.AwaitBalance Wait, IActorRef ReplyTo)> _waiting = [];
     private long _next;
 
-    /// <summary>How many wait.</summary>
+    /// <summary>The number of waiting streams.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>Keeps one waiting until its time is up; the actor is then told <see cref="Overdue"/>.</summary>
+    /// <summary>Adds a waiting stream and starts its timer. The actor receives <see cref="Overdue"/> when the timer expires.</summary>
     public void Add(MeteringCommands.AwaitBalance wait, IActorRef replyTo)
     {
         var id = _next++;
@@ -21,7 +21,7 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
         timers.StartSingleTimer((nameof(BalanceWaiters), id), new Overdue(id), wait.Timeout);
     }
 
-    /// <summary>Answers those for whom there is an answer now.</summary>
+    /// <summary>Replies to and removes every waiting stream for which <paramref name="answerTo"/> returns a reply.</summary>
     public void Answer(Func<MeteringCommands.AwaitBalance, object?> answerTo)
     {
         foreach (var (id, (wait, replyTo)) in _waiting.ToList())
@@ -35,7 +35,7 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
         }
     }
 
-    /// <summary>Answers one whose time is up, unless it was answered.</summary>
+    /// <summary>Replies to a stream whose wait timed out, unless the stream has already received a reply.</summary>
     public void Expire(Overdue overdue, Func<MeteringCommands.AwaitBalance, object> answerTo)
     {
         if (_waiting.Remove(overdue.Id, out var late))
@@ -44,7 +44,7 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
         }
     }
 
-    /// <summary>Has all wait where their channel is next.</summary>
+    /// <summary>Forwards all pending waits to the shard region, so that they resume wherever the channel starts next.</summary>
     public void HandTo(IActorRef region)
     {
         foreach (var (wait, replyTo) in _waiting.Values)
@@ -55,6 +55,6 @@ internal sealed class BalanceWaiters(ITimerScheduler timers)
         _waiting.Clear();
     }
 
-    /// <summary>A waiter's time is up.</summary>
+    /// <summary>A timer message indicating that a stream's wait for vouchers timed out.</summary>
     public sealed record Overdue(long Id) : INoSerializationVerificationNeeded;
 }

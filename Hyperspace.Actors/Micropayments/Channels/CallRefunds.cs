@@ -8,20 +8,22 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Signed records of refunds: a payee's word that it gave the price of a failed call back. Pure.</summary>
+/// <summary>
+/// Creates and verifies refund records. A refund record is a payee's signed statement that it refunded the price of a failed call. This type does no I/O.
+/// </summary>
 internal static class CallRefunds
 {
-    /// <summary>Largest envelope, in bytes.</summary>
+    /// <summary>The maximum size of a refund envelope, in bytes.</summary>
     public const int MaxBytes = 1024;
 
-    /// <summary>The record of a call.</summary>
-    /// <param name="payee">Who gives it back.</param>
-    /// <param name="payer">Who gets it.</param>
-    /// <param name="channelId">The channel, 32 bytes.</param>
-    /// <param name="requestId">The call.</param>
-    /// <param name="price">What it cost.</param>
-    /// <param name="receipt">The call's service receipt; null: it is not known any more.</param>
-    /// <param name="time">Now.</param>
+    /// <summary>Creates and signs the refund record for a call.</summary>
+    /// <param name="payee">The identity of the payee that issues the refund.</param>
+    /// <param name="payer">The payer that receives the refund.</param>
+    /// <param name="channelId">The 32-byte channel ID.</param>
+    /// <param name="requestId">The request ID of the refunded call.</param>
+    /// <param name="price">The price of the call.</param>
+    /// <param name="receipt">The call's service receipt, or null if the receipt is no longer available.</param>
+    /// <param name="time">The current time.</param>
     public static SignedEnvelope Seal(
         PeerIdentity payee,
         PeerId payer,
@@ -46,7 +48,9 @@ internal static class CallRefunds
             time
         );
 
-    /// <summary>What a record says, whenever it was signed; null when it is not that payee's word to that payer on that call.</summary>
+    /// <summary>
+    /// Verifies and parses a refund record, regardless of its age. Returns null unless the channel's payee signed the record for this payer and request.
+    /// </summary>
     public static CallRefund? Read(ReadOnlyMemory<byte> record, ChannelKey paidOver, PeerId payer, string requestId)
     {
         if (

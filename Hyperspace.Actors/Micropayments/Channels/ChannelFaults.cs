@@ -2,31 +2,31 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The steps of channels at which a test lets a process die; each is hit by one.</summary>
+/// <summary>The fault injection points at which tests crash a process during channel operations. A test covers each point.</summary>
 internal static class ChannelFaults
 {
-    /// <summary>The payee's yes to a channel has come and is not journalled.</summary>
+    /// <summary>The fault point after the payee has accepted a channel and before the payer persists the acceptance.</summary>
     public const string PayerOpenAnswered = "payer.open-answered";
 
-    /// <summary>The escrow holds the deposit, if one is put there, and the payee was not asked.</summary>
+    /// <summary>The fault point after the payer has funded the escrow, if the channel uses one, and before the payer contacts the payee.</summary>
     public const string PayerFunded = "payer.funded";
 
-    /// <summary>What became of a voucher was told and is not journalled.</summary>
+    /// <summary>The fault point after a voucher's outcome is reported and before the payer persists the outcome.</summary>
     public const string PayerReporting = "payer.reporting";
 
-    /// <summary>The payee's answer to a top-up has come and is not journalled.</summary>
+    /// <summary>The fault point after the payee has responded to a top-up and before the payer persists the response.</summary>
     public const string PayerTopUpAnswered = "payer.top-up-answered";
 
-    /// <summary>The payee's answer to the closing has come and is not journalled.</summary>
+    /// <summary>The fault point after the payee has responded to a close request and before the payer persists the response.</summary>
     public const string PayerCloseAnswered = "payer.close-answered";
 
-    /// <summary>A voucher was checked and is not journalled.</summary>
+    /// <summary>The fault point after the payee has verified a voucher and before the payee persists the voucher.</summary>
     public const string PayeeAccepting = "payee.accepting";
 
-    /// <summary>A tool that was paid for has run, and nobody was told.</summary>
+    /// <summary>The fault point after a paid tool has run and before its result is reported.</summary>
     public const string PayeeServed = "payee.served";
 
-    // Right after an event is on disk, before anyone is told of it.
+    // These points are hit right after an event is persisted, before any reply or notification is sent.
     private static readonly Dictionary<Type, string> After = new()
     {
         [typeof(PayerChannelEvents.Proposed)] = "payer.proposed",
@@ -47,14 +47,14 @@ internal static class ChannelFaults
         [typeof(PayeeChannelEvents.Closed)] = "payee.closed",
     };
 
-    /// <summary>All of them.</summary>
+    /// <summary>All channel fault points.</summary>
     public static IReadOnlyList<string> All { get; } =
     [PayerFunded, PayerOpenAnswered, PayerReporting, PayerTopUpAnswered, PayerCloseAnswered, PayeeAccepting, PayeeServed, .. After.Values];
 
-    /// <summary>Dies here if the process was told to.</summary>
+    /// <summary>Crashes the process if the specified fault point is armed.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 
-    /// <summary>As above, after the event is on disk.</summary>
+    /// <summary>Crashes the process if the fault point for the specified event is armed. Call this method after the event is persisted.</summary>
     public static void HitAfter(object happened)
     {
         if (FaultPoints.IsArmed && After.TryGetValue(happened.GetType(), out var point))

@@ -6,16 +6,19 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Ids of channels: keccak256(abi.encode(payer, payee, token, salt, authorizedSigner, escrow, chainId)) (draft-evm-session).</summary>
+/// <summary>
+/// Computes and converts channel IDs. An ID is keccak256(abi.encode(payer, payee, token, salt, authorizedSigner, escrow, chainId)), as defined by
+/// draft-evm-session.
+/// </summary>
 internal static class ChannelIds
 {
-    /// <summary>Length of an id, in bytes.</summary>
+    /// <summary>The length of a channel ID, in bytes.</summary>
     public const int Size = 32;
 
-    // The rest of a salt is a hash long enough that nobody finds a salt of two keys.
+    // The rest of the salt is a hash, long enough that finding one salt that matches two channel keys is infeasible.
     private const int SaltRandomSize = 12;
 
-    /// <summary>The id of a channel on these terms; check <see cref="AreWellFormed"/> first.</summary>
+    /// <summary>Computes the ID of the channel with the specified terms. Validate the terms with <see cref="AreWellFormed"/> first.</summary>
     public static byte[] Of(ChannelTerms terms)
     {
         var id = new byte[Size];
@@ -23,7 +26,7 @@ internal static class ChannelIds
         return id;
     }
 
-    /// <summary>As <see cref="Of"/>, into 32 bytes of the caller's.</summary>
+    /// <summary>Computes a channel ID like <see cref="Of"/> and writes it to a 32-byte buffer.</summary>
     public static void Write(ChannelTerms terms, Span<byte> id)
     {
         Span<byte> encoded = stackalloc byte[7 * 32];
@@ -39,11 +42,11 @@ internal static class ChannelIds
     }
 
     /// <summary>
-    /// The salt of a new channel. An id names wallets only, and one wallet may belong to several peers: by its salt the payer tells whom the channel pays,
-    /// and in which currency, also when its journal does not have it any more.
+    /// Creates the salt for a new channel. A channel ID covers only wallet addresses, and several peers can share a wallet. The salt therefore commits to the
+    /// payee's peer ID and the currency, so the payer can recognize the channel even if it is missing from the payer's journal.
     /// </summary>
-    /// <param name="key">Whom it pays, in which currency.</param>
-    /// <param name="random">At least 12 random bytes; the first 12 count.</param>
+    /// <param name="key">The payee and currency of the channel.</param>
+    /// <param name="random">At least 12 random bytes. Only the first 12 are used.</param>
     public static byte[] SaltOf(ChannelKey key, ReadOnlySpan<byte> random)
     {
         var start = random[..SaltRandomSize];
@@ -54,10 +57,10 @@ internal static class ChannelIds
         ];
     }
 
-    /// <summary>Whether a well-formed channel was made for that key, as <see cref="SaltOf"/> does it.</summary>
+    /// <summary>Returns whether the salt of a well-formed channel was created by <see cref="SaltOf"/> for the specified channel key.</summary>
     public static bool IsMadeFor(ChannelKey key, ChannelTerms terms) => terms.Salt.Span.SequenceEqual(SaltOf(key, terms.Salt.Span));
 
-    /// <summary>True when each address has 20 bytes, the salt has 32, and the domain is one of those that there are.</summary>
+    /// <summary>Returns whether each address in the terms is 20 bytes, the salt is 32 bytes, and the domain is a defined value.</summary>
     public static bool AreWellFormed(ChannelTerms terms) =>
         terms.Salt.Length == 32
         && Enum.IsDefined((ChannelDomain)terms.Domain)
@@ -65,20 +68,22 @@ internal static class ChannelIds
             a.Length == Secp256k1.AddressSize
         );
 
-    /// <summary>The id of these 32 bytes.</summary>
+    /// <summary>Converts 32 bytes to a channel ID.</summary>
     public static ChannelId ToId(ReadOnlySpan<byte> id) => new(Hex.Of(id));
 
-    /// <summary>The 32 bytes of an id.</summary>
+    /// <summary>Converts a channel ID to its 32 bytes.</summary>
     public static byte[] ToBytes(ChannelId id) => Convert.FromHexString(id.Value.AsSpan(2));
 
-    /// <summary>True for <c>0x</c> and 64 lower-case hex digits.</summary>
+    /// <summary>Returns whether a string is a valid channel ID: <c>0x</c> followed by 64 lowercase hex digits.</summary>
     public static bool IsText(string id) =>
         id.Length == 2 + (2 * Size) && id.StartsWith("0x", StringComparison.Ordinal) && !id.AsSpan(2).ContainsAnyExcept("0123456789abcdef");
 
-    /// <summary>How a payer is called that is known by its address on a chain only: <c>eip155:{chainId}:{0x…}</c>, lower case.</summary>
+    /// <summary>Returns the ID of a payer that is identified only by its on-chain address: <c>eip155:{chainId}:{0x…}</c>, in lowercase.</summary>
     public static PayerId PayerOf(ulong chainId, ReadOnlySpan<byte> address) => new($"eip155:{chainId}:{Hex.Of(address)}");
 
-    /// <summary>Who must sign the vouchers: the authorized signer, or the payer when that is the zero address.</summary>
+    /// <summary>
+    /// Returns the address that must sign a channel's vouchers: the authorized signer, or the payer if the authorized signer is the zero address.
+    /// </summary>
     public static ReadOnlySpan<byte> SignerOf(ChannelTerms terms) =>
         terms.AuthorizedSigner.Span.ContainsAnyExcept((byte)0) ? terms.AuthorizedSigner.Span : terms.Payer.Span;
 

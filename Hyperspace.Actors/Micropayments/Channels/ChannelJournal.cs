@@ -5,10 +5,10 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>How channels are written into the payments journal (<c>channels_journal.proto</c>): both sides, and the list of them.</summary>
+/// <summary>The payments journal serialization (<c>channels_journal.proto</c>) for payer channels, payee channels and the channel list.</summary>
 internal static class ChannelJournal
 {
-    /// <summary>Events and snapshots of both sides and of the list of channels.</summary>
+    /// <summary>The journal format for the events and snapshots of payer channels, payee channels and the channel list.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .MapPayerSide()
@@ -79,11 +79,11 @@ internal static class ChannelJournal
                 m => new(m.Counterparty, new Amount(m.AmountMicro, Currency.Parse(m.Currency)), m.Received, OrNull(m.Reference), OrNull(m.Memo))
             );
 
-    /// <summary>Text that is not there is empty in protobuf.</summary>
+    /// <summary>Returns null for an empty string, because protobuf represents a missing string as empty.</summary>
     public static string? OrNull(string text) => text.Length > 0 ? text : null;
 }
 
-/// <summary>Several events that one write brought, in their order.</summary>
+/// <summary>An ordered group of channel events that are persisted in a single write.</summary>
 internal sealed record ChannelBatch(IReadOnlyList<object> Events) : IBringsOutcomes
 {
     /// <inheritdoc/>

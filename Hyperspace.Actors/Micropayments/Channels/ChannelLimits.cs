@@ -1,78 +1,84 @@
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Bounds of channels; each keeps a payer or payee from being filled up or kept waiting by the other.</summary>
+/// <summary>The limits on payment channels. The limits prevent one party from exhausting the other's resources or blocking it indefinitely.</summary>
 internal static class ChannelLimits
 {
-    /// <summary>Channels of each side that are kept: each is a line of a journal that is read whole at the start.</summary>
+    /// <summary>
+    /// The maximum number of channels on each side (payer and payee). Each channel is an entry in a journal that is replayed in full at startup.
+    /// </summary>
     public const int MaxChannels = 10_000;
 
-    /// <summary>Open channels of one payer: it needs one for each currency, and more while used-up ones are closed.</summary>
+    /// <summary>The maximum number of open channels per payer. A payer needs one per currency, plus extra channels while exhausted ones are closing.</summary>
     public const int MaxPerPayer = 16;
 
-    /// <summary>Longest request id, in characters.</summary>
+    /// <summary>The maximum length of a request ID, in characters.</summary>
     public const int MaxRequestId = 128;
 
-    /// <summary>Longest memo of a payment, in characters.</summary>
+    /// <summary>The maximum length of a payment memo, in characters.</summary>
     public const int MaxMemo = 256;
 
-    /// <summary>Payments that wait for the vouchers in flight, per channel; more are RATE_LIMITED.</summary>
+    /// <summary>The maximum number of payments per channel that can queue behind in-flight vouchers. Further payments fail with RATE_LIMITED.</summary>
     public const int MaxWaiting = 4096;
 
-    /// <summary>Requests that a payer may have voided between two vouchers: each takes a line of the payee's journal.</summary>
+    /// <summary>The maximum number of requests that a payer can void between two vouchers. Each voided request adds an event to the payee's journal.</summary>
     public const int MaxVoidedPerVoucher = 1000;
 
-    /// <summary>Failed calls of one payer that are given back within <see cref="RefundWindow"/> though served ones don't cover them.</summary>
+    /// <summary>
+    /// The maximum number of refunds per payer within <see cref="RefundWindow"/> that are not covered by the payer's spending on served calls.
+    /// </summary>
     public const int RefundsPerWindow = 20;
 
-    /// <summary>The window of <see cref="RefundsPerWindow"/>.</summary>
+    /// <summary>The time window for <see cref="RefundsPerWindow"/>.</summary>
     public static readonly TimeSpan RefundWindow = TimeSpan.FromDays(1);
 
-    /// <summary>Failed calls of one payee that it is asked about after a restart, too; of more only their sessions ask.</summary>
+    /// <summary>
+    /// The maximum number of pending refunds per payee that the channel keeps polling across restarts. Beyond this limit, only the paying sessions poll.
+    /// </summary>
     public const int MaxAwaitedRefunds = 256;
 
-    /// <summary>Calls paid last that a payee is asked about after a restart, since they may have been running.</summary>
+    /// <summary>The maximum number of recently paid calls that the payer queries after a restart, because they may still have been running.</summary>
     public const int MaxLastPaid = 16;
 
-    /// <summary>Calls that a payer asks after in one request when it reconciles its journal with the payee's.</summary>
+    /// <summary>The maximum number of calls that a payer queries in one reconciliation request.</summary>
     public const int MaxRequestsQueried = 128;
 
-    /// <summary>Channels that a payee reports in answer.</summary>
+    /// <summary>The maximum number of channels that a payee reports in a reconciliation response.</summary>
     public const int MaxChannelsReported = 64;
 
-    /// <summary>Streams that wait for vouchers of one channel; more are RATE_LIMITED.</summary>
+    /// <summary>The maximum number of streams per channel that can wait for vouchers. Further streams fail with RATE_LIMITED.</summary>
     public const int MaxWaitingStreams = 256;
 
-    /// <summary>Fewest writes between snapshots.</summary>
+    /// <summary>The minimum number of writes between snapshots.</summary>
     public const int SnapshotEvery = 500;
 
-    /// <summary>Before a closing that is not final on chain is looked at again.</summary>
+    /// <summary>The delay before retrying a close that is not yet final on chain.</summary>
     public static readonly TimeSpan RetryClose = TimeSpan.FromSeconds(15);
 
-    /// <summary>How long a chain is waited for.</summary>
+    /// <summary>The timeout for chain queries.</summary>
     public static readonly TimeSpan ChainTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long one actor of this folder waits for another.</summary>
+    /// <summary>The timeout for requests between channel actors.</summary>
     public static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 }
 
-/// <summary>How long a payer waits for what.</summary>
+/// <summary>The timeouts and retry delays that a payer uses.</summary>
 internal sealed record PayerTimes
 {
-    /// <summary>For its turn, before a payment is refused.</summary>
+    /// <summary>The maximum time that a payment can wait in the queue before it is rejected.</summary>
     public TimeSpan MaxWait { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>For the end of a stream, before the payee is asked; longer than a stream may last.</summary>
+    /// <summary>The time to wait for a stream to end before querying the payee. This value is longer than the maximum stream duration.</summary>
     public TimeSpan MaxStream { get; init; } = TimeSpan.FromMinutes(11);
 
-    /// <summary>For word of a voucher in flight, before the payee is asked.</summary>
+    /// <summary>The time to wait for the outcome of an in-flight voucher before querying the payee.</summary>
     public TimeSpan MaxFlight { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>For the answer to channel.open and channel.status.</summary>
+    /// <summary>The timeout for channel.open and channel.status calls.</summary>
     public TimeSpan CallDeadline { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Before the payee is asked a second time; doubles up to <see cref="MaxBackoff"/>.</summary>
+    /// <summary>The delay before the first retry of a request to the payee. The delay doubles with each retry, up to <see cref="MaxBackoff"/>.</summary>
     public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Before the payee is asked again, at most.</summary>
+    /// <summary>The maximum delay between retries of a request to the payee.</summary>
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(30);
 }

@@ -30,7 +30,7 @@ internal sealed partial class ChannelListActor
         });
     }
 
-    private static Refusal Silent(Exception e) => new(ErrorCodes.Timeout, $"A channel did not answer: {e.Message} Ask again.");
+    private static Refusal Silent(Exception e) => new(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again.");
 
     private void Admit(ChannelListCommands.AdmitPayee admit)
     {
@@ -83,7 +83,7 @@ internal sealed partial class ChannelListActor
         return new PeerCredits(credits);
     }
 
-    /// <summary>What this peer owes a payer over channels on trust, in micro-units.</summary>
+    /// <summary>Returns the amount that this peer owes a payer over credit channels, in micro-units.</summary>
     private async Task<ulong> OwedAsync(ChannelListState state, string payer, Currency currency)
     {
         var key = new ChannelKey(payer, currency);
@@ -95,6 +95,6 @@ internal sealed partial class ChannelListActor
             : 0;
     }
 
-    /// <summary>What this peer owes the payer of a channel that is to be admitted.</summary>
+    /// <summary>A pending channel admission, together with the amount that this peer owes the channel's payer.</summary>
     private sealed record Owed(ChannelListCommands.AdmitPayee Admit, ulong Micro);
 }

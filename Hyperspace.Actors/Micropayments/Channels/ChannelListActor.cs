@@ -11,19 +11,19 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The list of this peer's channels (one entity of a region of its own). Each channel is a line of its journal, so there
-/// are no snapshots: <see cref="ChannelLimits.MaxChannels"/> bounds it.
+/// Tracks all of this peer's payment channels. The actor is the only entity in its shard region. It takes no snapshots, because each channel is an entry in its
+/// journal and <see cref="ChannelLimits.MaxChannels"/> bounds the journal's size.
 /// </summary>
 internal sealed partial class ChannelListActor : JournaledActor
 {
-    /// <summary>The one entity's id.</summary>
+    /// <summary>The entity ID of the single channel list.</summary>
     public const string EntityId = "channels";
 
     private const int ChannelsAskedAtOnce = 64;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ulong _limitMicro;
 
-    // Not journalled: after a restart each payer has its few refunds again.
+    // Not persisted: a restart resets each payer's refund quota.
     private readonly AuthorRateLimiter _refunds = new(ChannelLimits.RefundsPerWindow, ChannelLimits.RefundWindow, ChannelLimits.MaxChannels);
     private ChannelListState _state = new();
 
@@ -45,13 +45,14 @@ internal sealed partial class ChannelListActor : JournaledActor
                     ? new ChannelListed(admit.PayerId)
                     : new Refusal(
                         ErrorCodes.RateLimited,
-                        $"{ChannelLimits.RefundsPerWindow} failed calls of yours were given back today, and what you paid for served ones does not cover more."
+                        $"Refund limit reached: {ChannelLimits.RefundsPerWindow} failed calls were refunded today, and your spending on served calls "
+                            + $"does not cover more refunds."
                     )
             )
         );
         Command<ChannelListCommands.GetOfPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.Of(get.PayerPeerId, get.Currency)])));
         Command<GetChannelTotals>(_ =>
-            Totals(_state).PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A channel did not answer: {e.Message} Ask again."))
+            Totals(_state).PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again."))
         );
         CommandsOfCredit();
         Command<StopEntity>(_ => Context.Stop(Self));
@@ -99,7 +100,9 @@ internal sealed partial class ChannelListActor : JournaledActor
         return new ChannelTotals(paying.SelectMany(history => history.Channels).ToList(), receiving);
     }
 
-    /// <summary>A channel that was listed and then not opened answers with a refusal, and is left out.</summary>
+    /// <summary>
+    /// Queries channels in batches and returns their views. A channel that was listed but never opened replies with a refusal and is skipped.
+    /// </summary>
     private static async Task<IReadOnlyList<TView>> AskEach<TView>(IActorRef region, IEnumerable<object> questions)
     {
         var views = new List<TView>();

@@ -8,39 +8,41 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Credit limits of counterparties, and payments that were sent or received outside channels.</content>
 internal sealed partial record ChannelListState
 {
-    /// <summary>Longest reference of a payment, in characters.</summary>
+    /// <summary>The maximum length of a payment reference, in characters.</summary>
     public const int MaxReference = 128;
 
     private ImmutableDictionary<(string Peer, Currency Currency), ulong> Limits { get; init; } = ImmutableDictionary<(string, Currency), ulong>.Empty;
 
-    /// <summary>What counterparties have paid another way, less what they were paid.</summary>
+    /// <summary>The net amount that each counterparty has paid outside channels: payments received from it minus payments made to it.</summary>
     private ImmutableDictionary<(string Peer, Currency Currency), long> Settled { get; init; } = ImmutableDictionary<(string, Currency), long>.Empty;
 
     private ImmutableDictionary<(string Peer, string Reference), ChannelListEvents.MoneyMoved> References { get; init; } =
         ImmutableDictionary<(string, string), ChannelListEvents.MoneyMoved>.Empty;
 
-    /// <summary>A payer's credit when all that its open channels may spend counts as owed: what is left is room for deposits.</summary>
-    /// <param name="payer">Its peer id.</param>
-    /// <param name="currency">The currency.</param>
-    /// <param name="usualLimitMicro">What a payer without a limit of its own may owe.</param>
-    /// <param name="owedMicro">What this peer owes the payer over channels on trust.</param>
+    /// <summary>
+    /// Returns a payer's credit, counting the full deposits of its open channels as owed. The remaining credit is available for new deposits.
+    /// </summary>
+    /// <param name="payer">The payer's peer ID.</param>
+    /// <param name="currency">The currency of the credit.</param>
+    /// <param name="usualLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>
+    /// <param name="owedMicro">The amount that this peer owes the payer over credit channels, in micro-units.</param>
     public NetCredit RoomOf(string payer, Currency currency, ulong usualLimitMicro, ulong owedMicro) =>
         new(
             Limits.GetValueOrDefault((payer, currency), usualLimitMicro),
             (Int128)Credit.GetValueOrDefault((payer, currency)).CreditMicro - owedMicro - Settled.GetValueOrDefault((payer, currency))
         );
 
-    /// <summary>The open channels over which a payer pays this peer.</summary>
+    /// <summary>Returns the open channels from a payer to this peer.</summary>
     public IEnumerable<ChannelId> OpenOf(string payer) => Payees.Where(known => known.Value.IsOpen && known.Value.Payer == payer).Select(known => known.Key);
 
-    /// <summary>All channels over which a payer pays this peer in a currency, or did, open ones first.</summary>
+    /// <summary>Returns all current and past channels from a payer to this peer in a currency, with open channels first.</summary>
     public IEnumerable<ChannelId> Of(string payer, Currency currency) =>
         Payees
             .Where(known => known.Value.Payer == payer && known.Value.Credit.Currency == currency)
             .OrderByDescending(known => known.Value.IsOpen)
             .Select(known => known.Key);
 
-    /// <summary>The currencies in which there is anything between a counterparty and this peer.</summary>
+    /// <summary>Returns the currencies in which this peer has channels, limits or payments with a counterparty. USDC is always included.</summary>
     public IReadOnlyList<Currency> CurrenciesOf(string counterparty) =>
         [
             .. Credit
@@ -53,22 +55,24 @@ internal sealed partial record ChannelListState
                 .OrderBy(currency => currency.Code, StringComparer.Ordinal),
         ];
 
-    /// <summary>The event to journal; null when the limit is that already.</summary>
+    /// <summary>Returns the event that sets a credit limit, or null if the limit is unchanged.</summary>
     public ChannelListEvents.CreditLimited? Decide(CreditCommands.SetLimit set) =>
         (Limits.TryGetValue((set.Counterparty, set.Currency), out var limit) ? limit : (ulong?)null) == set.Limit?.MicroUnits
             ? null
             : new ChannelListEvents.CreditLimited(set.Counterparty, set.Currency, set.Limit?.MicroUnits);
 
-    /// <summary>The event to journal, a refusal, or neither when that payment was recorded before.</summary>
+    /// <summary>
+    /// Validates a payment made outside channels and returns the event to persist or a refusal. Both are null if the payment was already recorded.
+    /// </summary>
     public (ChannelListEvents.MoneyMoved? Event, Refusal? Refusal) Decide(CreditCommands.Record record)
     {
         var moved = new ChannelListEvents.MoneyMoved(record.Counterparty, record.Amount, record.IsReceived, record.Reference, record.Memo);
         return record switch
         {
-            _ when record.Amount.IsZero => (null, new Refusal(ErrorCodes.InvalidAmount, "A payment is above zero.")),
+            _ when record.Amount.IsZero => (null, new Refusal(ErrorCodes.InvalidAmount, "The payment amount must be greater than zero.")),
             { Reference.Length: 0 or > MaxReference } or { Memo.Length: > ChannelLimits.MaxMemo } => (
                 null,
-                new Refusal(ErrorCodes.InvalidParams, $"A reference has 1 to {MaxReference} characters, a memo at most {ChannelLimits.MaxMemo}.")
+                new Refusal(ErrorCodes.InvalidParams, $"The reference must be 1 to {MaxReference} characters long, and the memo at most {ChannelLimits.MaxMemo} characters.")
             ),
             { Reference: { } reference } when References.TryGetValue((record.Counterparty, reference), out var before) => (before.Amount, before.IsReceived)
             == (record.Amount, record.IsReceived)
@@ -77,13 +81,13 @@ internal sealed partial record ChannelListState
                     null,
                     new Refusal(
                         ErrorCodes.Conflict,
-                        $"The payment '{reference}' was recorded over {before.Amount}, as {(before.IsReceived ? "received" : "paid")}; "
-                            + "give this one another reference."
+                        $"Payment '{reference}' is already recorded as {before.Amount} {(before.IsReceived ? "received" : "paid")}. "
+                            + $"Use a different reference."
                     )
                 ),
             _ when Int128.Abs(Apply(moved).Settled[(record.Counterparty, record.Amount.Currency)]) > Amount.MaxMicroUnits => (
                 null,
-                new Refusal(ErrorCodes.InvalidAmount, "All payments together would be over the largest amount that there is.")
+                new Refusal(ErrorCodes.InvalidAmount, "The total of all payments with this counterparty would exceed the maximum amount.")
             ),
             _ => (moved, null),
         };

@@ -5,36 +5,40 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>What happened to the list of channels.</summary>
+/// <summary>The persisted events of the channel list.</summary>
 internal static class ChannelListEvents
 {
-    /// <summary>A channel that this peer pays over.</summary>
+    /// <summary>An outgoing channel was added to the channel list.</summary>
     public sealed record PayerListed(ChannelKey ChannelKey);
 
-    /// <summary>A channel that pays this peer takes this much of the payer's credit: nothing when an escrow holds its deposit.</summary>
+    /// <summary>
+    /// An incoming channel was admitted, and its deposit was reserved from the payer's credit. The amount is zero if an escrow holds the deposit.
+    /// </summary>
     public sealed record PayeeAdmitted(ChannelId ChannelId, string PayerPeerId, Amount Deposit);
 
-    /// <summary>A channel was closed: this much of its credit is still taken, in micro-units.</summary>
+    /// <summary>An incoming channel was closed. The amount still owed, in micro-units, continues to count against the payer's credit.</summary>
     public sealed record PayeeReleased(ChannelId ChannelId, ulong OwedMicro);
 
-    /// <summary>What a counterparty may owe; null: this peer's usual limit.</summary>
+    /// <summary>A counterparty's credit limit was set. A null limit restores this peer's default limit.</summary>
     public sealed record CreditLimited(string Counterparty, Currency Currency, ulong? LimitMicro);
 
-    /// <summary>Money came (or went) another way than over channels.</summary>
-    /// <param name="Counterparty">From or to whom.</param>
-    /// <param name="Amount">How much.</param>
-    /// <param name="IsReceived">Whether it came.</param>
-    /// <param name="Reference">Names the payment; null: nothing does.</param>
-    /// <param name="Memo">What for.</param>
+    /// <summary>A payment was received or made outside payment channels.</summary>
+    /// <param name="Counterparty">The sender or recipient of the payment.</param>
+    /// <param name="Amount">The amount of the payment.</param>
+    /// <param name="IsReceived">Whether this peer received the payment, as opposed to making it.</param>
+    /// <param name="Reference">A reference that identifies the payment, or null if there is none.</param>
+    /// <param name="Memo">The purpose of the payment.</param>
     public sealed record MoneyMoved(string Counterparty, Amount Amount, bool IsReceived, string? Reference, string? Memo);
 }
 
-/// <summary>All channels of this peer, and how much credit each payer has taken. Immutable and pure.</summary>
+/// <summary>
+/// The state of the channel list: all of this peer's channels and the credit that each payer has used. This type is immutable and does no I/O.
+/// </summary>
 internal sealed partial record ChannelListState
 {
     public ImmutableHashSet<ChannelKey> PayerKeys { get; init; } = [];
 
-    /// <summary>Credit that each payee channel takes; a closed one takes what is still owed.</summary>
+    /// <summary>The credit that each incoming channel uses. A closed channel uses only the amount still owed.</summary>
     private ImmutableDictionary<ChannelId, (string Payer, Amount Credit, bool IsOpen)> Payees { get; init; } =
         ImmutableDictionary<ChannelId, (string, Amount, bool)>.Empty;
 
@@ -43,22 +47,27 @@ internal sealed partial record ChannelListState
 
     public IEnumerable<ChannelId> PayeeIds => Payees.Keys;
 
-    /// <summary>The event to journal and null, null and a refusal, or neither when it is listed already.</summary>
+    /// <summary>
+    /// Decides whether to list an outgoing channel and returns the event to persist or a refusal. Both are null if the channel is already listed.
+    /// </summary>
     public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.ListPayer list) =>
         list switch
         {
             _ when PayerKeys.Contains(list.ChannelKey) => (null, null),
             _ when PayerKeys.Count >= ChannelLimits.MaxChannels => (
                 null,
-                new Refusal(ErrorCodes.TooLarge, $"This peer pays over {ChannelLimits.MaxChannels} channels already, which is its limit.")
+                new Refusal(ErrorCodes.TooLarge, $"This peer has reached its limit of {ChannelLimits.MaxChannels} outgoing channels.")
             ),
             _ => (new ChannelListEvents.PayerListed(list.ChannelKey), null),
         };
 
-    /// <summary>As above; a payer's deposits on trust together may not go over its credit. A known channel may take more.</summary>
-    /// <param name="admit">The channel.</param>
-    /// <param name="usualLimitMicro">What a payer without a limit of its own may owe.</param>
-    /// <param name="owedMicro">What this peer owes the payer over channels on trust.</param>
+    /// <summary>
+    /// Decides whether to admit an incoming channel, or to increase the deposit of an admitted channel. A payer's total deposits on credit cannot exceed its
+    /// credit limit. Returns the event to persist, a refusal, or neither if nothing changes.
+    /// </summary>
+    /// <param name="admit">The channel to admit.</param>
+    /// <param name="usualLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>
+    /// <param name="owedMicro">The amount that this peer owes the payer over credit channels, in micro-units.</param>
     public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.AdmitPayee admit, ulong usualLimitMicro, ulong owedMicro = 0)
     {
         var (_, open) = Credit.GetValueOrDefault((admit.PayerPeerId, admit.Deposit.Currency));
@@ -67,26 +76,26 @@ internal sealed partial record ChannelListState
         var room = new NetCredit(credit.LimitMicro, credit.PositionMicro - (known ? before.Credit.MicroUnits : 0));
         return admit switch
         {
-            _ when known && before.Payer != admit.PayerPeerId => (null, Refuse("Another payer has this channel.")),
+            _ when known && before.Payer != admit.PayerPeerId => (null, Refuse("The channel belongs to a different payer.")),
             _ when known && admit.Deposit.MicroUnits <= before.Credit.MicroUnits => (null, null),
-            _ when !known && Payees.Count >= ChannelLimits.MaxChannels => (null, Refuse("This peer has as many channels as it keeps; use another provider.")),
+            _ when !known && Payees.Count >= ChannelLimits.MaxChannels => (null, Refuse("This peer has reached its channel limit. Use another provider.")),
             _ when !known && open >= ChannelLimits.MaxPerPayer => (
                 null,
-                Refuse($"This payer has {open} open channels to this peer already; go on over one of them.")
+                Refuse($"The payer already has {open} open channels to this peer, which is the maximum. Use one of the open channels.")
             ),
             { Deposit.IsZero: false } when !room.Covers(admit.Deposit.MicroUnits) => (
                 null,
                 Refuse(
-                    $"This peer gives the payer {new Amount(room.LimitMicro, admit.Deposit.Currency)} of credit, and "
-                        + $"{new Amount((ulong)room.LeftMicro, admit.Deposit.Currency)} is left for this channel. "
-                        + "Go on over an open channel, or settle first."
+                    $"Insufficient credit: {new Amount((ulong)room.LeftMicro, admit.Deposit.Currency)} of the payer's "
+                        + $"{new Amount(room.LimitMicro, admit.Deposit.Currency)} limit is available for this channel. "
+                        + $"Use an open channel, or settle first."
                 )
             ),
             _ => (new ChannelListEvents.PayeeAdmitted(admit.ChannelId, admit.PayerPeerId, admit.Deposit), null),
         };
     }
 
-    /// <summary>The event to journal; null when nothing changes.</summary>
+    /// <summary>Returns the event that releases a closed channel's unused credit, or null if nothing changes.</summary>
     public object? Decide(ChannelListCommands.ReleasePayee release) =>
         Payees.TryGetValue(release.ChannelId, out var known) && known.IsOpen
             ? new ChannelListEvents.PayeeReleased(release.ChannelId, Math.Min(release.OwedMicro, known.Credit.MicroUnits))
@@ -111,7 +120,7 @@ internal sealed partial record ChannelListState
             case ChannelListEvents.MoneyMoved e:
                 return Moved(e);
             default:
-                throw new ArgumentException($"{happened.GetType().Name} cannot happen to the list of channels.", nameof(happened));
+                throw new ArgumentException($"Unexpected event {happened.GetType().Name} for the channel list.", nameof(happened));
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed partial class ChannelRpc
             return new ChannelTermsReply
             {
                 RefusedCode = ErrorCodes.ChannelRefused,
-                RefusedMessage = "This peer is not paid in that currency on that chain; ask without them for what it takes.",
+                RefusedMessage = "This peer does not accept that currency on that chain. Omit the currency and chain to get the terms that it accepts.",
             };
         }
 
@@ -37,14 +37,17 @@ internal sealed partial class ChannelRpc
         return reply;
     }
 
-    /// <summary>Adds what the payer's journal may lack. Its calls come first: what they cost is in the standings of the channels then.</summary>
+    /// <summary>
+    /// Adds the request statuses and channels that may be missing from the payer's journal. Requests are resolved first, so that the reported channel balances
+    /// include their cost.
+    /// </summary>
     private async Task AddChannelsAsync(ChannelTermsReply reply, ChannelsQuery asked, PayerId caller, Currency currency, CancellationToken cancellationToken)
     {
         foreach (var request in asked.Requests.Take(ChannelLimits.MaxRequestsQueried))
         {
             if (await FindStatusAsync(request, caller, cancellationToken).ConfigureAwait(false) is not ChannelStanding standing)
             {
-                // The payer asks after the others one by one, and gets the refusal.
+                // The payer queries the remaining requests individually and receives the refusal then.
                 break;
             }
 
@@ -69,7 +72,7 @@ internal sealed partial class ChannelRpc
         }
     }
 
-    /// <summary>With the payer's own signature under what it has paid.</summary>
+    /// <summary>Returns a channel's terms and status, including the payer's highest voucher as proof of the amount paid.</summary>
     private async Task<ProvenChannel> ProveAsync(PayeeChannelView view, CancellationToken cancellationToken)
     {
         var standing = Standing(view);
@@ -78,5 +81,5 @@ internal sealed partial class ChannelRpc
         return new ProvenChannel { Terms = highest?.Terms, Standing = standing };
     }
 
-    private static RpcException NoAnswer() => new(RpcStatus.Unavailable, "The list of channels did not answer; try again.");
+    private static RpcException NoAnswer() => new(RpcStatus.Unavailable, "The channel list did not respond. Try again.");
 }

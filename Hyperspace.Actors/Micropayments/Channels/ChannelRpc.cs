@@ -12,13 +12,13 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Serves <c>channel.*</c> to payers; a channel is shown to its own payer only.</summary>
-/// <param name="payeeChannels">The channels that pay this peer.</param>
-/// <param name="channels">The list of channels, which knows what credit payers have.</param>
-/// <param name="terms">All terms on which it is paid, the preferred ones first.</param>
-/// <param name="identity">Who is paid.</param>
-/// <param name="refunds">Whether failed calls are given back.</param>
-/// <param name="time">The clock.</param>
+/// <summary>Handles the <c>channel.*</c> RPC methods for payers. A channel is visible only to its own payer.</summary>
+/// <param name="payeeChannels">The shard region of this peer's incoming channels.</param>
+/// <param name="channels">The channel list, which tracks each payer's credit.</param>
+/// <param name="terms">The payment terms that this peer accepts, in order of preference.</param>
+/// <param name="identity">The identity of this peer, the payee.</param>
+/// <param name="refunds">Whether failed calls are refunded.</param>
+/// <param name="time">The time provider.</param>
 internal sealed partial class ChannelRpc(
     IActorRef payeeChannels,
     IActorRef channels,
@@ -28,7 +28,7 @@ internal sealed partial class ChannelRpc(
     TimeProvider time
 )
 {
-    /// <summary>Serves all methods.</summary>
+    /// <summary>Registers the handlers for all <c>channel.*</c> methods.</summary>
     public void Register(IRpc rpc)
     {
         Serve(rpc, RpcMethods.ChannelTerms, ChannelTermsQuery.Parser, TermsAsync);
@@ -39,7 +39,7 @@ internal sealed partial class ChannelRpc(
         Serve(rpc, RpcMethods.ChannelClose, CloseChannel.Parser, CloseAsync);
     }
 
-    /// <summary>A channel as its payer sees it.</summary>
+    /// <summary>Converts a channel view to the status message that is sent to the payer.</summary>
     public static ChannelStanding Standing(PayeeChannelView view) =>
         new()
         {
@@ -83,7 +83,7 @@ internal sealed partial class ChannelRpc(
         {
             throw new RpcException(
                 RpcStatus.InvalidArgument,
-                "channel.open takes terms (addresses of 20 bytes, a salt of 32) and the payer's identity binding."
+                "channel.open requires terms (20-byte addresses and a 32-byte salt) and the payer's identity binding."
             );
         }
 
@@ -103,7 +103,7 @@ internal sealed partial class ChannelRpc(
         return answer as ChannelStanding ?? throw Unexpected(answer);
     }
 
-    /// <summary>A <see cref="ChannelStanding"/>, or what the channel answered instead.</summary>
+    /// <summary>Returns the channel's <see cref="ChannelStanding"/>, or the channel actor's reply if the query failed.</summary>
     private async Task<object> FindStatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         var id = IdOf(query.ChannelId);
@@ -119,8 +119,7 @@ internal sealed partial class ChannelRpc(
     }
 
     /// <summary>
-    /// Its payer would not ask if it had the outcome: the run was lost with this peer's process, and its price is given back like a failed
-    /// one's.
+    /// Refunds a paid call that was lost when this peer's process stopped. A payer queries a call only if it has no result, so the call is treated as failed.
     /// </summary>
     private async Task<ChannelStanding> GiveBackAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {
@@ -136,12 +135,12 @@ internal sealed partial class ChannelRpc(
             : Standing(view);
     }
 
-    // Not cancelled with the call: a voucher that may have been journalled must be answered for.
+    // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be reported.
     private async Task<IMessage> PayAsync(VoucherPayment payment, PayerId caller, CancellationToken cancellationToken)
     {
         if (payment.Voucher is null || payment.AmountMicro > Amount.MaxMicroUnits)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, "channel.voucher takes a voucher and an amount.");
+            throw new RpcException(RpcStatus.InvalidArgument, "channel.voucher requires a voucher and a valid amount.");
         }
 
         var id = IdOf(payment.Voucher.ChannelId);
@@ -152,7 +151,7 @@ internal sealed partial class ChannelRpc(
 
         if (payment.AmountMicro == 0)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, "A payment for a request is above zero.");
+            throw new RpcException(RpcStatus.InvalidArgument, "The payment for a request must be greater than zero.");
         }
 
         var currency = await AskAsync(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false) is PayeeChannelView view
@@ -184,7 +183,7 @@ internal sealed partial class ChannelRpc(
                     )
                     .ConfigureAwait(false)
             )
-            : throw new RpcException(RpcStatus.InvalidArgument, "channel.close takes a final voucher over what was spent.");
+            : throw new RpcException(RpcStatus.InvalidArgument, "channel.close requires a final voucher for the amount spent.");
 
     private static VoucherPaymentReply Reply(VoucherPayment payment, object answer) =>
         answer switch
@@ -235,7 +234,7 @@ internal sealed partial class ChannelRpc(
     private static ChannelId IdOf(ByteString channelId) =>
         channelId.Length == ChannelIds.Size
             ? ChannelIds.ToId(channelId.Span)
-            : throw new RpcException(RpcStatus.InvalidArgument, "A channel's id has 32 bytes.");
+            : throw new RpcException(RpcStatus.InvalidArgument, "Invalid channel ID: expected 32 bytes.");
 
     private static Exception Unexpected(object answer) =>
         answer switch
@@ -244,7 +243,7 @@ internal sealed partial class ChannelRpc(
             Refusal { Code: ErrorCodes.InvalidParams } refusal => new RpcException(RpcStatus.InvalidArgument, refusal.Message),
             Refusal { Code: ErrorCodes.PeerUnreachable or ErrorCodes.Timeout } refusal => new RpcException(RpcStatus.Unavailable, refusal.Message),
             Refusal refusal => new RpcException(RpcStatus.Internal, refusal.Message),
-            _ => new InvalidOperationException($"A payee's channel does not answer with {answer.GetType().Name}."),
+            _ => new InvalidOperationException($"Unexpected reply from the payee channel: {answer.GetType().Name}."),
         };
 
     private static T Parse<T>(MessageParser<T> parser, RpcCall call)
@@ -256,7 +255,7 @@ internal sealed partial class ChannelRpc(
         }
         catch (InvalidProtocolBufferException)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The request of '{call.Method}' cannot be read.");
+            throw new RpcException(RpcStatus.InvalidArgument, $"The '{call.Method}' request could not be parsed.");
         }
     }
 }

@@ -13,16 +13,16 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// A channel's transactions in the escrow. Each is an intent whose id is made of the channel, so that asking again after a
-/// crash is the same intent; its call data are the same each time too.
+/// Submits a channel's escrow transactions. Each transaction is an intent whose ID and call data are derived from the channel, so a retry after a crash is
+/// idempotent.
 /// </summary>
 internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChains? chains, IWallet wallet)
 {
-    // An authorization is bound to its channel by its nonce and to the escrow by its payee, so it need not run out.
+    // The nonce binds an authorization to its channel and the recipient binds it to the escrow, so it does not need to expire.
     private const ulong ValidBefore = 4_102_444_800;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Puts the deposit of the terms into the escrow. Null once that is final; otherwise why not.</summary>
+    /// <summary>Transfers the channel's deposit to the escrow. Returns null when the transaction is final, or a refusal otherwise.</summary>
     public async Task<Refusal?> OpenAsync(ChannelTerms terms)
     {
         if (ChainOf(terms) is not { } chain)
@@ -43,7 +43,7 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
         return await RunAsync($"open-{ChannelIds.ToId(id)}", terms, data).ConfigureAwait(false);
     }
 
-    /// <summary>Adds to the deposit so that it comes to the new one. Null once that is final; otherwise why not.</summary>
+    /// <summary>Increases the deposit in the escrow to the new amount. Returns null when the transaction is final, or a refusal otherwise.</summary>
     public async Task<Refusal?> TopUpAsync(ChannelTerms terms, ulong depositMicro, ulong newDepositMicro)
     {
         if (ChainOf(terms) is not { } chain)
@@ -63,17 +63,21 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
             .ConfigureAwait(false);
     }
 
-    /// <summary>Has the payee paid by the final voucher and the rest refunded. Null once that is final; otherwise why not.</summary>
-    /// <param name="channelId">32 bytes.</param>
-    /// <param name="terms">The channel's.</param>
-    /// <param name="finalMicro">What the voucher signs.</param>
-    /// <param name="signature">Its signature.</param>
-    /// <param name="attempt">1 for the first.</param>
+    /// <summary>
+    /// Closes the channel in the escrow, which pays the final voucher to the payee and refunds the rest. Returns null when the transaction is final, or a
+    /// refusal otherwise.
+    /// </summary>
+    /// <param name="channelId">The 32-byte channel ID.</param>
+    /// <param name="terms">The channel's terms.</param>
+    /// <param name="finalMicro">The cumulative amount of the final voucher, in micro-units.</param>
+    /// <param name="signature">The signature of the final voucher.</param>
+    /// <param name="attempt">The attempt number, starting at 1.</param>
     public Task<Refusal?> CloseAsync(byte[] channelId, ChannelTerms terms, ulong finalMicro, ReadOnlyMemory<byte> signature, int attempt) =>
         RunAsync($"close-{ChannelIds.ToId(channelId)}{(attempt > 1 ? $"-{attempt}" : "")}", terms, EscrowCalls.Close(channelId, finalMicro, signature.Span));
 
     /// <summary>
-    /// What the escrow has of a channel on well-formed terms: null, too, when they name none that this peer was set up with. Or why the chain cannot be asked.
+    /// Reads a channel with well-formed terms from the escrow. The channel is null if it does not exist or if this peer is not configured for its escrow.
+    /// Returns a refusal if the chain cannot be queried.
     /// </summary>
     public async Task<(EscrowChannel? Held, Refusal? Refusal)> ReadAsync(ChannelTerms terms, CancellationToken deadline)
     {
@@ -92,14 +96,14 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
                 null,
                 new Refusal(
                     ErrorCodes.PeerUnreachable,
-                    $"The chain {terms.ChainId} could not be asked about the channel {ChannelIds.ToId(ChannelIds.Of(terms))}. "
-                        + $"{(e is IOException ? e.Message : "It did not answer in time.")}"
+                    $"Could not read channel {ChannelIds.ToId(ChannelIds.Of(terms))} from chain {terms.ChainId}. "
+                        + $"{(e is IOException ? e.Message : "The request timed out.")}"
                 )
             );
         }
     }
 
-    /// <summary>Whether a refusal is the transaction's own: it changed nothing, and this intent never will.</summary>
+    /// <summary>Returns whether a refusal means that the transaction failed permanently and had no effect.</summary>
     public static bool IsFinal(Refusal refusal) => refusal.Code == ErrorCodes.ChannelRefused;
 
     private async Task<Refusal?> RunAsync(string intentId, ChannelTerms terms, byte[] data)
@@ -124,20 +128,20 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
                 ChainIntentView { Status: ChainIntentStatus.Confirmed } => null,
                 ChainIntentView { Status: ChainIntentStatus.Pending } => new Refusal(
                     ErrorCodes.PaymentPending,
-                    $"The transaction {intentId} is not final yet; it goes on by itself."
+                    $"Transaction {intentId} is not final yet. Processing continues in the background."
                 ),
-                ChainIntentView view => new Refusal(ErrorCodes.ChannelRefused, $"The transaction {intentId} has changed nothing: {view.Error}"),
+                ChainIntentView view => new Refusal(ErrorCodes.ChannelRefused, $"Transaction {intentId} failed and had no effect: {view.Error}"),
                 Refusal refusal => new Refusal(ErrorCodes.PaymentPending, refusal.Message),
-                _ => throw new InvalidOperationException($"The chain does not answer with {reply.GetType().Name}."),
+                _ => throw new InvalidOperationException($"Unexpected reply from the chain actor: {reply.GetType().Name}."),
             };
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.PaymentPending, $"The transaction {intentId} is not known to be final; it goes on by itself.");
+            return new Refusal(ErrorCodes.PaymentPending, $"The status of transaction {intentId} is unknown. Processing continues in the background.");
         }
     }
 
-    // Only an escrow that this peer was set up with holds its money, whatever a payee's terms say.
+    // Funds go only to an escrow that this peer is configured with, regardless of the payee's terms.
     private ChainOptions? ChainOf(ChannelTerms terms) =>
         chains?.Find(terms.ChainId)?.Options is { Escrow: { } escrow } chain
         && escrow.Span.SequenceEqual(terms.Escrow.Span)
@@ -152,5 +156,5 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
         wallet.SignDigest(authorization.ReceiveDigest(new TokenDomain(chain.Token.Name, chain.Token.Version, chain.ChainId, chain.Token.Address.Span)));
 
     private static Refusal NotConfigured(ChannelTerms terms) =>
-        new(ErrorCodes.ChannelRefused, $"This peer is not set up for that escrow and token on chain {terms.ChainId}; give it the chain at start.");
+        new(ErrorCodes.ChannelRefused, $"This peer is not configured for that escrow and token on chain {terms.ChainId}. Restart the peer with that chain configured.");
 }

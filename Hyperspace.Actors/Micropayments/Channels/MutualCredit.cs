@@ -8,19 +8,21 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The terms on which this peer is paid. A channel without an escrow behind it is on trust, up to the credit limit; once a
-/// chain is configured the terms are of that chain, so that what was paid on trust can be settled there.
+/// Builds the payment terms that this peer accepts. A channel without an escrow deposit is a credit channel, bounded by the credit limit. If a chain is
+/// configured, the terms refer to that chain, so that amounts paid on credit can be settled there.
 /// </summary>
 internal static class MutualCredit
 {
-    // Both addresses only separate these vouchers from those of a real escrow.
+    // These placeholder addresses only distinguish credit vouchers from vouchers for a real escrow.
     private static readonly ByteString Token = ByteString.CopyFrom(new byte[20]);
     private static readonly ByteString Escrow = ByteString.CopyFrom(SHA256.HashData("hyperspace mutual credit"u8)[..20]);
 
-    /// <summary>This peer's preferred terms: those of the first chain that has an escrow, or of no chain.</summary>
+    /// <summary>
+    /// Returns this peer's preferred payment terms: those of the first chain that has an escrow, or off-chain credit terms if there is no such chain.
+    /// </summary>
     public static PaymentTerms TermsOf(PeerIdentity identity, PeerOptions options) => AllTermsOf(identity, options)[0];
 
-    /// <summary>All terms that it takes, the preferred ones first.</summary>
+    /// <summary>Returns all payment terms that this peer accepts, in order of preference.</summary>
     public static IReadOnlyList<PaymentTerms> AllTermsOf(PeerIdentity identity, PeerOptions options)
     {
         var credit = new PaymentTerms
@@ -35,7 +37,7 @@ internal static class MutualCredit
         return [.. options.Chains.Where(chain => chain.Escrow is not null).Select(chain => TermsOf(credit, chain, chain.Escrow!.Value)), credit];
     }
 
-    /// <summary>The same with a chain's token and an escrow of it.</summary>
+    /// <summary>Returns a copy of the payment terms that uses the specified chain's token and escrow.</summary>
     public static PaymentTerms TermsOf(PaymentTerms own, ChainOptions chain, ReadOnlyMemory<byte> escrow) =>
         new(own)
         {

@@ -1,19 +1,22 @@
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Mutual credit: what counts against a counterparty's limit is what it owes beyond what this peer owes it, so two peers that
-/// pay each other free their credit. Pure; amounts are micro-units of one currency.
+/// A counterparty's netted credit, in micro-units of one currency. Only the net debt counts against the limit, so two peers that pay each other free up their
+/// credit.
 /// </summary>
-/// <param name="LimitMicro">What the counterparty may owe at most.</param>
-/// <param name="PositionMicro">The balance of its account: what it owes (+) or is owed (−).</param>
+/// <param name="LimitMicro">The maximum amount that the counterparty can owe.</param>
+/// <param name="PositionMicro">The balance of the counterparty's account: positive if it owes this peer, negative if this peer owes it.</param>
 internal readonly record struct NetCredit(ulong LimitMicro, Int128 PositionMicro)
 {
-    /// <summary>What it owes beyond what it is owed.</summary>
+    /// <summary>The counterparty's net debt, or zero if it has none.</summary>
     public Int128 UsedMicro => Int128.Max(PositionMicro, 0);
 
-    /// <summary>What it may still come to owe; over the limit by as much as it is owed, and zero when the limit was lowered below what it owes.</summary>
+    /// <summary>
+    /// The credit still available to the counterparty. The value exceeds the limit if this peer owes the counterparty, and is zero if the limit was lowered
+    /// below the current debt.
+    /// </summary>
     public Int128 LeftMicro => Int128.Max(LimitMicro - PositionMicro, 0);
 
-    /// <summary>Whether it may come to owe as much more.</summary>
+    /// <summary>Returns whether the available credit covers the specified amount.</summary>
     public bool Covers(ulong micro) => (Int128)micro <= LeftMicro;
 }

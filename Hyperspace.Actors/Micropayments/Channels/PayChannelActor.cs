@@ -8,18 +8,18 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The actor of a payment channel, one per channel and side: <see cref="PayerChannelActor"/> where this peer pays,
-/// <see cref="PayeeChannelActor"/> where it is paid. Both commit in groups: commands are decided while a write is under way, and
-/// their events are the next write. A reply is sent only after the events that it depends on are on disk.
+/// The base class of <see cref="PayerChannelActor"/> and <see cref="PayeeChannelActor"/>, with one actor per channel and side. The actor uses group commit: it
+/// keeps handling commands during a journal write and batches their events into the next write. A reply is sent only after the events that it depends on are
+/// persisted.
 /// </summary>
-/// <typeparam name="TState">The pure state.</typeparam>
+/// <typeparam name="TState">The type of the channel's immutable state.</typeparam>
 internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     where TState : class
 {
     private const string DeferredWriteTimer = "lazy";
     private static readonly TimeSpan DeferredWriteDelay = TimeSpan.FromMilliseconds(50);
 
-    // A snapshot holds all remembered requests, so the next one waits for as many events.
+    // A snapshot contains every tracked request, so at least that many events must be written before the next snapshot.
     private readonly SnapshotPace _pace = new(ChannelLimits.SnapshotEvery);
     private List<object> _events = [];
     private List<(Action Then, Action<object> Failed)> _after = [];
@@ -68,16 +68,16 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     protected override object Unwritten => JournalRefusals.Payments;
 
-    /// <summary>What all commands so far have led to; may be ahead of the disk.</summary>
+    /// <summary>The state after all commands handled so far. The state can include events that are not persisted yet.</summary>
     protected TState State { get; private set; }
 
-    /// <summary>False keeps the entity in memory.</summary>
+    /// <summary>Whether the channel has no pending work. The actor is not passivated while this is false.</summary>
     protected virtual bool IsIdle => true;
 
-    /// <summary>How many requests the state remembers.</summary>
+    /// <summary>The number of requests that the state tracks.</summary>
     protected abstract int RememberedRequests { get; }
 
-    /// <summary>The cluster in which it may move; null: there is none.</summary>
+    /// <summary>The cluster in which the actor can move between processes, or null if the peer is not clustered.</summary>
     protected PeerCluster? Cluster { get; } = PeerCluster.Of(Context.System);
 
     private Func<TState, object> SnapshotOf { get; }
@@ -86,7 +86,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     protected abstract void Recovered();
 
-    /// <summary>It stops, and may go on in another process: tells its region what is to be done there.</summary>
+    /// <summary>Forwards pending work to the shard region when the actor stops, so that the work can resume in another process.</summary>
     protected abstract void HandOver();
 
     protected override void PreStart()
@@ -102,8 +102,8 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     }
 
     /// <summary>
-    /// Applies an event now, writes it with the next group, and then runs <paramref name="then"/>; without one it runs as soon as all
-    /// before it is written.
+    /// Applies an event immediately, persists it with the next batch, and then runs <paramref name="then"/>. If the event is null, the callback runs when all
+    /// earlier events are persisted.
     /// </summary>
     protected void Commit(object? happened, Action then, Action<object> failed)
     {
@@ -121,14 +121,17 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         Write();
     }
 
-    /// <summary>As above, and the reply to the sender is what the event leads to.</summary>
+    /// <summary>Commits an event, if there is one, and sends the reply to the sender after it is persisted.</summary>
     protected void CommitAndTell(object? happened, object reply)
     {
         var sender = Sender;
         Commit(happened, () => sender.Tell(reply), sender.Tell);
     }
 
-    /// <summary>Applies an event that can be found out again after a crash; it is written with the next group, or a moment later.</summary>
+    /// <summary>
+    /// Applies an event immediately and persists it with the next batch or after a short delay. Use this method only for events that can be reconstructed after
+    /// a crash.
+    /// </summary>
     protected void CommitLater(object happened)
     {
         Add(happened);
@@ -138,17 +141,17 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>Changes what is not part of the journal.</summary>
+    /// <summary>Updates the parts of the state that are not persisted.</summary>
     protected void Change(Func<TState, TState> change) => State = change(State);
 
-    /// <summary>Notified after each event is on disk.</summary>
+    /// <summary>Called after each event is persisted.</summary>
     protected virtual void Written(object happened) { }
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
 
-        // What was decided on top of it has not happened: the next message finds what the journal has.
+        // The in-memory state depends on the rejected event. Stop, so that the next message recovers the state from the journal.
         StopForJournal();
     }
 

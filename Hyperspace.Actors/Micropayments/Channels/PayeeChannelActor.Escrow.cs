@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>What the escrow and the list of channels have a say in: how a channel is opened, topped up, and closed on chain.</summary>
+/// <summary>Opens, tops up and closes the channel. These operations depend on the escrow and the channel list.</summary>
 internal sealed partial class PayeeChannelActor
 {
     private void Open(PayeeChannelCommands.Open open)
@@ -28,7 +28,7 @@ internal sealed partial class PayeeChannelActor
     {
         if (!ChannelIds.IsText(open.ChannelId.Value) || TermsOf(open) is not { } own)
         {
-            Sender.Tell(new Refusal(ErrorCodes.ChannelRefused, $"This peer takes no channels of that kind on chain {open.ChainId}."));
+            Sender.Tell(new Refusal(ErrorCodes.ChannelRefused, $"This peer does not accept that type of channel on chain {open.ChainId}."));
         }
         else if (State.Terms is not null)
         {
@@ -57,7 +57,7 @@ internal sealed partial class PayeeChannelActor
         }
     }
 
-    /// <summary>Reads what the escrow has of this channel, then goes on with the command as <see cref="EscrowRead"/>.</summary>
+    /// <summary>Reads the channel's state from the escrow, and then resumes the command with an <see cref="EscrowRead"/> message.</summary>
     private void ReadEscrow(object command, ChannelTerms? terms)
     {
         if (terms is null || _payee.Chains?.Find(terms.ChainId) is not { } chain || !IsEscrow(chain.Options, terms.Escrow.Span))
@@ -83,7 +83,7 @@ internal sealed partial class PayeeChannelActor
         {
             return new Refusal(
                 ErrorCodes.PeerUnreachable,
-                $"The chain {terms.ChainId} could not be asked about the channel; try again. {(e is IOException ? e.Message : "")}"
+                $"Could not read the channel from chain {terms.ChainId}. Try again. {(e is IOException ? e.Message : "")}"
             );
         }
     }
@@ -117,7 +117,8 @@ internal sealed partial class PayeeChannelActor
                             null,
                             new Refusal(
                                 ErrorCodes.ChannelRefused,
-                                "The escrow holds no channel with this id; open it there first, and wait until its transaction is confirmed."
+                                "The escrow has no channel with this ID. "
+                                    + "Open the channel in the escrow first, and wait for the transaction to be confirmed."
                             )
                         )
                 );
@@ -133,7 +134,7 @@ internal sealed partial class PayeeChannelActor
             ? State.Decide(open, _payee.TermsFor(open.Terms), escrow)
             : State.Decide((PayeeChannelCommands.OpenOnChain)command, TermsOf((PayeeChannelCommands.OpenOnChain)command)!, escrow);
 
-    /// <summary>Credit is given by the list of channels, which knows the payer's others; then the command is carried out.</summary>
+    /// <summary>Requests credit from the channel list, which tracks all of the payer's channels, and then executes the command.</summary>
     private void Admit(object command, PayerId payer, ulong creditMicro, EscrowChannel? escrow)
     {
         var currency = Currency.Parse(
@@ -159,7 +160,7 @@ internal sealed partial class PayeeChannelActor
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, "The list of channels did not answer in time; ask again.");
+            return new Refusal(ErrorCodes.Timeout, "The request to the channel list timed out. Try again.");
         }
     }
 
@@ -171,7 +172,7 @@ internal sealed partial class PayeeChannelActor
     private static bool IsEscrow(ChainOptions chain, ReadOnlySpan<byte> escrow) =>
         (chain.Escrow is { } native && native.Span.SequenceEqual(escrow)) || (chain.LegacyEscrow is { } legacy && legacy.Span.SequenceEqual(escrow));
 
-    /// <summary>Has the escrow pay out what the final voucher says; asked for again, it is the same intent.</summary>
+    /// <summary>Submits the final voucher to the escrow for payout. A repeated call uses the same intent.</summary>
     private void CloseInEscrow()
     {
         if (State is { Phase: ChannelPhase.Closing, OnChain: true, ClosingProblem: null, Terms: { } terms } && !_isClosing)
@@ -197,7 +198,7 @@ internal sealed partial class PayeeChannelActor
         }
         else if (EscrowTransactions.IsFinal(ended.Refusal))
         {
-            // The payer may have withdrawn meanwhile: then the escrow shows it.
+            // The payer may have withdrawn in the meantime. Reading the escrow detects that case.
             Commit(
                 new PayeeChannelEvents.ClosingFailed(ended.Refusal.Message),
                 () => ReadEscrow(new PayeeChannelCommands.Refresh(State.ChannelId), State.Terms),
@@ -210,14 +211,14 @@ internal sealed partial class PayeeChannelActor
         }
     }
 
-    /// <summary>What became of the transaction that closes; null: it is final.</summary>
+    /// <summary>The outcome of the close transaction. A null refusal means that the transaction is final.</summary>
     private sealed record CloseTransaction(Refusal? Refusal);
 
     private sealed record RetryClose : INotInfluenceReceiveTimeout;
 
-    /// <summary>What the escrow has, for the command that wanted to know.</summary>
+    /// <summary>The channel's state in the escrow, together with the command that requested it.</summary>
     private sealed record EscrowRead(object Command, EscrowChannel? Escrow);
 
-    /// <summary>The list of channels has given credit for the command.</summary>
+    /// <summary>A message indicating that the channel list has approved the command.</summary>
     private sealed record Admitted(object Command, EscrowChannel? Escrow);
 }

@@ -11,25 +11,25 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>What payee channels need of their peer.</summary>
-/// <param name="Self">This peer, which may close a channel, too.</param>
-/// <param name="Terms">All terms on which it is paid, the preferred ones first.</param>
-/// <param name="Chains">The chains it is set up for; null: none.</param>
-/// <param name="Escrow">Closes channels on chain.</param>
+/// <summary>The peer-wide dependencies of payee channel actors.</summary>
+/// <param name="Self">This peer's ID, which is also authorized to close a channel.</param>
+/// <param name="Terms">The payment terms that this peer accepts, in order of preference.</param>
+/// <param name="Chains">The configured chains, or null if there are none.</param>
+/// <param name="Escrow">The service that closes channels on chain.</param>
 internal sealed record Payee(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IChains? Chains, EscrowTransactions Escrow)
 {
-    /// <summary>This peer's terms of that token, escrow and chain; the preferred ones when it has none.</summary>
+    /// <summary>Returns this peer's terms for a channel's token, escrow and chain, or the preferred terms if none match.</summary>
     public PaymentTerms TermsFor(ChannelTerms terms) =>
         Terms.FirstOrDefault(own => own.Token.Equals(terms.Token) && own.Escrow.Equals(terms.Escrow) && own.ChainId == terms.ChainId) ?? Terms[0];
 }
 
 /// <summary>
-/// One channel that pays this peer: journals what <see cref="PayeeChannelState"/> decides, then replies; looks at the escrow and has it
-/// closed.
+/// Manages one incoming payment channel. The actor persists the decisions of <see cref="PayeeChannelState"/> before replying. It also reads the channel from
+/// the escrow and closes it there.
 /// </summary>
 internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 {
-    // Longer than a paid call runs: what it is asked about a running one is in memory only.
+    // Must exceed the maximum duration of a paid call, because running calls are tracked only in memory.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(11);
     private static readonly TimeSpan UnknownTimeout = TimeSpan.FromSeconds(10);
     private readonly IReadOnlyActorRegistry _registry;
@@ -84,7 +84,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     protected override bool IsIdle => _waiters is not { Count: > 0 } && !State.HasRuns;
 
-    // Anyone may ask after a channel that is not there; its entity must not stay.
+    // Any peer can query a nonexistent channel, so such an entity is passivated quickly.
     protected override void Recovered()
     {
         Change(state => state with { IsRecovered = true });
@@ -127,11 +127,11 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
                 Context.System.Report(new MoneyReturned(AmountOf(refunded.AmountMicro)));
                 break;
             case PayeeChannelEvents.Opened opened:
-                Log.Info("{0} opened the channel {1} to pay this peer", opened.PayerPeerId, State.ChannelId);
+                Log.Info("Incoming channel opened by {0}: {1}", opened.PayerPeerId, State.ChannelId);
                 Context.SetReceiveTimeout(IdleTimeout);
                 break;
             case PayeeChannelEvents.Closed closed:
-                Log.Info("The channel {0} is closed; it brought {1}", State.ChannelId, AmountOf(closed.SettledMicro));
+                Log.Info("Incoming channel {0} closed; settled {1}", State.ChannelId, AmountOf(closed.SettledMicro));
                 Release();
                 break;
             case PayeeChannelEvents.ClosingBegun:
@@ -144,10 +144,11 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     private void Accept(PayeeChannelCommands.Accept accept)
     {
-        // The channel has moved since the call came. It would take the run for one of this process, where a repeated call would run again.
+        // The channel moved to this process after the call arrived. Accepting would record the call as running here, where a repeated call would execute a
+        // second time.
         if (accept.ForRun && Sender.Path.Address.HasGlobalScope)
         {
-            Sender.Tell(new Refusal(ErrorCodes.PeerUnreachable, "The peer has just moved the channel to another of its processes; call again."));
+            Sender.Tell(new Refusal(ErrorCodes.PeerUnreachable, "The channel was just moved to another process of this peer. Retry the call."));
             return;
         }
 
@@ -158,7 +159,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     private Amount AmountOf(ulong micro) => new(micro, Currency.Parse(State.Terms!.Currency));
 
-    /// <summary>What is owed on trust stays a debt; the rest of the credit is free again.</summary>
+    /// <summary>Releases the channel's credit. The amount owed on credit remains a debt.</summary>
     private void Release() =>
         _registry
             .Get<ActorKeys.Channels>()
@@ -175,7 +176,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         );
     }
 
-    // Lost in a crash, it is served again from the same payment at worst: the payer asks with the same request.
+    // Safe to defer: if a crash loses this event, at worst the payer retries the same request and is served again without paying again.
     private void Delivered(PayeeChannelCommands.Delivered delivered)
     {
         var decision = State.Decide(delivered);
@@ -209,7 +210,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         else if (_waiters is { Count: >= ChannelLimits.MaxWaitingStreams })
         {
             Sender.Tell(
-                new Refusal(ErrorCodes.RateLimited, $"{ChannelLimits.MaxWaitingStreams} streams of this channel wait for vouchers already; try again later.")
+                new Refusal(ErrorCodes.RateLimited, $"Too many streams are waiting for vouchers on this channel (maximum {ChannelLimits.MaxWaitingStreams}). Try again later.")
             );
         }
         else

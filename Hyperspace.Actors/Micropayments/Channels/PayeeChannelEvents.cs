@@ -5,104 +5,106 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>What happened on the payee's side of a channel. Amounts are micro-units.</summary>
+/// <summary>The persisted events of the payee's side of a channel. Amounts are in micro-units.</summary>
 internal static class PayeeChannelEvents
 {
-    /// <summary>The channel is open.</summary>
-    /// <param name="PayerPeerId">Who pays: a peer id, or <c>eip155:{chainId}:{0x…}</c>.</param>
-    /// <param name="Terms">Its terms; without a salt when it was opened by what the chain has.</param>
-    /// <param name="OnChain">The escrow holds the deposit; otherwise it is on trust.</param>
-    /// <param name="DepositMicro">What the escrow holds, when on chain; 0: what the terms say.</param>
-    /// <param name="SettledMicro">What of it was settled before this peer knew the channel.</param>
+    /// <summary>The channel was opened.</summary>
+    /// <param name="PayerPeerId">The payer's peer ID, or <c>eip155:{chainId}:{0x…}</c>.</param>
+    /// <param name="Terms">The channel's terms. The salt is empty if the channel was opened from on-chain data.</param>
+    /// <param name="OnChain">Whether an escrow holds the deposit. If false, the channel is a credit channel.</param>
+    /// <param name="DepositMicro">The deposit in the escrow for an on-chain channel, or 0 if the deposit in the terms applies.</param>
+    /// <param name="SettledMicro">The amount that was settled before this peer first saw the channel.</param>
     public sealed record Opened(PayerId PayerPeerId, ChannelTerms Terms, bool OnChain = false, ulong DepositMicro = 0, ulong SettledMicro = 0);
 
-    /// <summary>A voucher counts, and its request may be served.</summary>
-    /// <param name="RequestId">The request; empty when the voucher is for none yet.</param>
-    /// <param name="PriceMicro">What it spends.</param>
-    /// <param name="CumulativeMicro">What the voucher signs; may be less than what was accepted before, when the balance covers the price.</param>
-    /// <param name="Signature">The voucher's; empty when it is not the highest.</param>
-    /// <param name="Memo">What the payer says it is for.</param>
+    /// <summary>A voucher was accepted, and its request can be served.</summary>
+    /// <param name="RequestId">The request ID, or an empty string if the voucher only adds to the balance.</param>
+    /// <param name="PriceMicro">The amount spent on the request.</param>
+    /// <param name="CumulativeMicro">
+    /// The voucher's cumulative amount. The amount can be lower than the amount already accepted if the balance covers the price.
+    /// </param>
+    /// <param name="Signature">The voucher's signature, or empty if this is not the highest voucher.</param>
+    /// <param name="Memo">The payer's description of the payment.</param>
     public sealed record VoucherTaken(string RequestId, ulong PriceMicro, ulong CumulativeMicro, ByteString Signature, string? Memo = null)
     {
-        /// <summary>It paid for one run of a tool.</summary>
+        /// <summary>Whether the voucher paid for a single tool call.</summary>
         public bool ForRun { get; init; }
 
-        /// <summary>The tool; null: it paid for none, or it is not known.</summary>
+        /// <summary>The tool that was paid for, or null if there is none or it is unknown.</summary>
         public string? Tool { get; init; }
     }
 
-    /// <summary>A part of the balance went to a request, which may be served.</summary>
+    /// <summary>A request was paid from the channel's balance and can be served.</summary>
     public sealed record Spent(string RequestId, ulong AmountMicro, string? Memo = null);
 
-    /// <summary>A part of the balance went to a stream, which may go on.</summary>
-    /// <param name="StreamId">The stream's request id.</param>
-    /// <param name="AmountMicro">What was spent now.</param>
-    /// <param name="TotalMicro">What the stream has cost so far.</param>
-    /// <param name="Tool">What streams; null: not known.</param>
+    /// <summary>Part of a stream was paid from the channel's balance, and the stream can continue.</summary>
+    /// <param name="StreamId">The stream's request ID.</param>
+    /// <param name="AmountMicro">The amount spent by this event.</param>
+    /// <param name="TotalMicro">The total cost of the stream so far.</param>
+    /// <param name="Tool">The tool that produces the stream, or null if unknown.</param>
     public sealed record Metered(string StreamId, ulong AmountMicro, ulong TotalMicro, string? Tool = null);
 
-    /// <summary>The payer was told what the stream has cost; it stays so.</summary>
-    /// <param name="StreamId">The stream's request id.</param>
+    /// <summary>The stream's cost was reported to the payer and is now final.</summary>
+    /// <param name="StreamId">The stream's request ID.</param>
     public sealed record MeteringEnded(string StreamId);
 
-    /// <summary>The request's tool failed, and its price is balance again.</summary>
-    /// <param name="RequestId">The request.</param>
-    /// <param name="AmountMicro">Its price.</param>
-    /// <param name="Record">The signed record for the payer.</param>
-    /// <param name="Tool">What failed; null: not known.</param>
+    /// <summary>A paid call failed, and its price was refunded to the channel's balance.</summary>
+    /// <param name="RequestId">The request ID of the call.</param>
+    /// <param name="AmountMicro">The refunded amount.</param>
+    /// <param name="Record">The signed refund record for the payer.</param>
+    /// <param name="Tool">The tool that failed, or null if unknown.</param>
     public sealed record Refunded(string RequestId, ulong AmountMicro, ByteString Record, string? Tool = null) : CallEnded;
 
-    /// <summary>The request was served.</summary>
+    /// <summary>A paid request was served.</summary>
     public sealed record Delivered(string RequestId) : CallEnded;
 
-    /// <summary>The payer was told that the request is not paid; it stays so.</summary>
+    /// <summary>A request was reported to the payer as unpaid and can no longer be paid.</summary>
     public sealed record Voided(string RequestId);
 
-    /// <summary>The deposit on trust was raised to this.</summary>
+    /// <summary>The deposit of a credit channel was increased to the specified amount.</summary>
     public sealed record ToppedUp(ulong DepositMicro);
 
     /// <summary>
-    /// What the escrow has of the channel now: its deposit, what was settled of it, and when the payer asked to close (unix seconds; 0: it
-    /// did not).
+    /// The channel's state was read from the escrow: the deposit, the settled amount, and the time of the payer's close request in Unix seconds (0 if there is
+    /// none).
     /// </summary>
     public sealed record EscrowObserved(ulong DepositMicro, ulong SettledMicro, ulong CloseRequestedAt);
 
-    /// <summary>No voucher counts from now on; the payee is to get this much.</summary>
-    /// <param name="FinalMicro">What the final voucher signs.</param>
-    /// <param name="Signature">Its signature; empty: there is nothing to claim.</param>
+    /// <summary>The channel started closing with the specified final amount. No further vouchers are accepted.</summary>
+    /// <param name="FinalMicro">The cumulative amount of the final voucher.</param>
+    /// <param name="Signature">The signature of the final voucher, or empty if there is nothing to claim.</param>
     public sealed record ClosingBegun(ulong FinalMicro, ByteString Signature);
 
-    /// <summary>The escrow would not carry the closing out; it is tried again when asked to.</summary>
+    /// <summary>The escrow rejected the close transaction. The next close request retries it.</summary>
     public sealed record ClosingFailed(string Reason);
 
-    /// <summary>Settled for good, and the remainder refunded.</summary>
+    /// <summary>The channel was settled, and the rest of the deposit was refunded.</summary>
     public sealed record Closed(ulong SettledMicro, ulong RefundedMicro);
 }
 
-/// <summary>A request that was paid, or voided (then nothing was paid and nothing will be).</summary>
-/// <param name="PriceMicro">What it cost.</param>
-/// <param name="CumulativeMicro">What was accepted with it.</param>
-/// <param name="IsDelivered">It was served.</param>
-/// <param name="IsRecent">It was paid since the journal was last read, so that whoever serves it is still at it.</param>
+/// <summary>The payee's record of a request that was paid or voided. A voided request was not paid and can never be paid.</summary>
+/// <param name="PriceMicro">The price of the request, in micro-units.</param>
+/// <param name="CumulativeMicro">The cumulative amount that was accepted with the request, in micro-units.</param>
+/// <param name="IsDelivered">Whether the request was served.</param>
+/// <param name="IsRecent">Whether the request was paid after the actor last recovered, which means that its handler is still running.</param>
 internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, bool IsDelivered, bool IsRecent = false)
 {
     public static PayeeRequest Voided { get; } = new(0, 0, false);
 
-    /// <summary>It paid for one run of a tool.</summary>
+    /// <summary>Whether the payment was for a single tool call.</summary>
     public bool ForRun { get; init; }
 
-    /// <summary>It is a stream, and may cost more.</summary>
+    /// <summary>Whether the request is a metered stream whose cost can still increase.</summary>
     public bool IsMetering { get; init; }
 
-    /// <summary>The record by which the price was given back; null: it was not.</summary>
+    /// <summary>The signed refund record, or null if the request was not refunded.</summary>
     public ByteString? Refund { get; init; }
 
-    /// <summary>What was accepted when a request was paid is never zero.</summary>
+    /// <summary>Whether the request was voided. A paid request always has a nonzero cumulative amount.</summary>
     public bool IsVoided => CumulativeMicro == 0;
 }
 
-/// <summary>What follows from a command: the event to journal first, if any, and the reply.</summary>
+/// <summary>The result of a payee channel command: an optional event to persist, and the reply to send afterward.</summary>
 internal readonly record struct PayeeDecision(object? Event, object Reply);
 
-/// <summary>Makes the check of a channel's vouchers from its id and terms.</summary>
+/// <summary>Creates the function that verifies a channel's vouchers, given the channel's ID and terms.</summary>
 internal delegate Func<Voucher, bool> VoucherChecks(ReadOnlyMemory<byte> channelId, ChannelTerms terms);

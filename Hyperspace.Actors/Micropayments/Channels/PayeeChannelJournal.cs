@@ -5,10 +5,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>How the payee's side of a channel is written into the payments journal.</summary>
+/// <summary>The payments journal serialization for the payee's side of a channel.</summary>
 internal static class PayeeChannelJournal
 {
-    /// <summary>Adds its events and its snapshot.</summary>
+    /// <summary>Registers the mappings for payee channel events and snapshots.</summary>
     public static JournalFormat MapPayeeSide(this JournalFormat format) =>
         format
             .Map<PayeeChannelEvents.Opened, Journal.ChannelOpened>(
@@ -187,5 +187,5 @@ internal static class PayeeChannelJournal
         );
 }
 
-/// <summary>The payee's side as it is written into a snapshot.</summary>
+/// <summary>A snapshot of the payee's side of a channel.</summary>
 internal sealed record PayeeChannelSnapshot(PayeeChannelState State);

@@ -11,17 +11,17 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Opening, top-ups, escrow updates and closing.</content>
 internal sealed partial record PayeeChannelState
 {
-    /// <summary>Opens on a payer's request.</summary>
-    /// <param name="open">What it asks for.</param>
-    /// <param name="own">This peer's terms of that token, escrow and chain.</param>
-    /// <param name="escrow">What the escrow has of the channel; null: nothing, so that it is on trust.</param>
+    /// <summary>Decides whether to open a channel at a payer's request.</summary>
+    /// <param name="open">The payer's request.</param>
+    /// <param name="own">This peer's terms for the requested token, escrow and chain.</param>
+    /// <param name="escrow">The channel's state in the escrow, or null for a credit channel.</param>
     public PayeeDecision Decide(PayeeChannelCommands.Open open, PaymentTerms own, EscrowChannel? escrow = null)
     {
         if (Terms is not null)
         {
             return Terms.Equals(open.Terms) && PayerPeerId == open.PayerPeerId
                 ? new PayeeDecision(null, View())
-                : Refuse(ErrorCodes.ChannelRefused, "A channel with this id is open on other terms; open another one with a fresh salt.");
+                : Refuse(ErrorCodes.ChannelRefused, "A channel with this ID already exists with different terms. Open a new channel with a new salt.");
         }
 
         if ((Objection(open, own, escrow) ?? (escrow is null ? null : Objection(escrow, own.Payee.Span, own.Token.Span))) is { } objection)
@@ -33,24 +33,25 @@ internal sealed partial record PayeeChannelState
         return new PayeeDecision(opened, Apply(opened).View());
     }
 
-    /// <summary>Opens what lies in an escrow; check <see cref="ChannelIds.IsText"/> first.</summary>
-    /// <param name="open">Which.</param>
-    /// <param name="own">This peer's terms of that chain's token and escrow.</param>
-    /// <param name="escrow">What the escrow has of it; null: nothing.</param>
+    /// <summary>Decides whether to accept a channel that was opened in an escrow. Validate the ID with <see cref="ChannelIds.IsText"/> first.</summary>
+    /// <param name="open">The command that identifies the channel.</param>
+    /// <param name="own">This peer's terms for the chain's token and escrow.</param>
+    /// <param name="escrow">The channel's state in the escrow, or null if the escrow has no such channel.</param>
     public PayeeDecision Decide(PayeeChannelCommands.OpenOnChain open, PaymentTerms own, EscrowChannel? escrow)
     {
         if (Terms is not null)
         {
             return OnChain && Terms.ChainId == open.ChainId && (ChannelDomain)Terms.Domain == open.Domain && Terms.Escrow.Equals(own.Escrow)
                 ? new PayeeDecision(null, View())
-                : Refuse(ErrorCodes.ChannelRefused, "A channel with this id is open on other terms; open another one with a fresh salt.");
+                : Refuse(ErrorCodes.ChannelRefused, "A channel with this ID already exists with different terms. Open a new channel with a new salt.");
         }
 
         if (escrow is null)
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                $"The escrow contract on chain {open.ChainId} holds no channel with this id; open it there first, and wait until its transaction is confirmed."
+                $"The escrow contract on chain {open.ChainId} has no channel with this ID. "
+                    + $"Open the channel in the escrow first, and wait for the transaction to be confirmed."
             );
         }
 
@@ -81,7 +82,10 @@ internal sealed partial record PayeeChannelState
         return new PayeeDecision(opened, Apply(opened).View());
     }
 
-    /// <summary>Raises a deposit on trust; the caller has got the credit for it. One on chain is raised by <see cref="Observe"/>.</summary>
+    /// <summary>
+    /// Decides whether to increase the deposit of a credit channel. The caller must reserve the credit first. An on-chain deposit is updated by
+    /// <see cref="Observe"/> instead.
+    /// </summary>
     public PayeeDecision Decide(PayeeChannelCommands.TopUp topUp)
     {
         if (Terms is null || topUp.PayerId != PayerPeerId)
@@ -96,28 +100,31 @@ internal sealed partial record PayeeChannelState
 
         if (Phase != ChannelPhase.Open || CloseRequestedAt > 0)
         {
-            return Refuse(ErrorCodes.ChannelNotFound, "The channel is closed; open another one.");
+            return Refuse(ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel.");
         }
 
         if (OnChain)
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                $"The escrow holds {Micro(DepositMicro)} of this channel, not {Micro(topUp.DepositMicro)}; "
-                    + "top it up there, and wait until the transaction is confirmed."
+                $"The channel's deposit in the escrow is {Micro(DepositMicro)}, not {Micro(topUp.DepositMicro)}. "
+                    + $"Top up the channel in the escrow, and wait for the transaction to be confirmed."
             );
         }
 
         if (topUp.DepositMicro > Amount.MaxMicroUnits)
         {
-            return Refuse(ErrorCodes.InvalidAmount, "The deposit is over the largest amount that there is.");
+            return Refuse(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount.");
         }
 
         var raised = new PayeeChannelEvents.ToppedUp(topUp.DepositMicro);
         return new PayeeDecision(raised, Apply(raised).View());
     }
 
-    /// <summary>What follows from another look at the escrow; null: it has nothing of the channel (any more, after a reorganisation).</summary>
+    /// <summary>
+    /// Decides how the channel changes after its state is read from the escrow. A null argument means that the escrow has no such channel, for example after a
+    /// chain reorganization.
+    /// </summary>
     public PayeeDecision Observe(EscrowChannel? escrow)
     {
         if (Terms is null)
@@ -141,8 +148,8 @@ internal sealed partial record PayeeChannelState
         return changed ? new PayeeDecision(seen, Apply(seen).View()) : new PayeeDecision(null, View());
     }
 
-    /// <param name="close">What is asked for.</param>
-    /// <param name="self">This peer's id: it may close without a final voucher.</param>
+    /// <param name="close">The close request.</param>
+    /// <param name="self">This peer's ID. Only this peer can close the channel without a final voucher.</param>
     public PayeeDecision Decide(PayeeChannelCommands.Close close, PayerId self)
     {
         if (Terms is null || (close.PayerId != PayerPeerId && close.PayerId != self))
@@ -160,7 +167,7 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 null,
                 ErrorCodes.PaymentInsufficient,
-                $"A payer closes with a voucher over what was spent, {Micro(LeastFinalMicro)}.",
+                $"Closing the channel requires a final voucher for the amount spent, {Micro(LeastFinalMicro)}.",
                 LeastFinalMicro
             );
         }
@@ -178,7 +185,8 @@ internal sealed partial record PayeeChannelState
                 return RefuseVoucher(
                     null,
                     ErrorCodes.PaymentInsufficient,
-                    $"{Micro(SpentMicro)} was spent and {Micro(SettledMicro)} settled; sign {Micro(LeastFinalMicro)}.",
+                    $"The final voucher is too low: {Micro(SpentMicro)} was spent and {Micro(SettledMicro)} was settled. "
+                        + $"Sign a voucher for {Micro(LeastFinalMicro)}.",
                     LeastFinalMicro
                 );
             }
@@ -188,13 +196,14 @@ internal sealed partial record PayeeChannelState
                 return OverDeposit(null, voucher.CumulativeMicro);
             }
 
-            // The escrow pays what is signed, so word of a refund must not be missed. On trust it is what was spent.
+            // The escrow pays the full signed amount, so the payer must have seen every refund. A credit channel settles only the amount spent.
             if (OnChain && close.CallRefundsMicro < CallRefundsMicro && voucher.CumulativeMicro > LeastFinalMicro)
             {
                 return RefuseVoucher(
                     null,
                     ErrorCodes.PaymentStaleVoucher,
-                    $"{Micro(CallRefundsMicro)} was given back of failed calls; sign {Micro(LeastFinalMicro)}.",
+                    $"The final voucher does not account for {Micro(CallRefundsMicro)} refunded for failed calls. "
+                        + $"Sign a voucher for {Micro(LeastFinalMicro)}.",
                     LeastFinalMicro
                 );
             }
@@ -202,13 +211,13 @@ internal sealed partial record PayeeChannelState
             (final, signature) = (OnChain ? voucher.CumulativeMicro : LeastFinalMicro, voucher.Signature);
         }
 
-        // On trust nobody else has to agree: it is closed at once.
+        // A credit channel needs no transaction, so it closes immediately.
         var begun = new PayeeChannelEvents.ClosingBegun(final, signature);
         object happened = OnChain ? begun : new ChannelBatch([begun, new PayeeChannelEvents.Closed(final, DepositMicro - final)]);
         return new PayeeDecision(happened, Apply(happened).View());
     }
 
-    /// <summary>What a final voucher must come to: what was spent, and what the escrow has paid out already.</summary>
+    /// <summary>The minimum amount of a final voucher: the greater of the amount spent and the amount that the escrow has already paid out.</summary>
     public ulong LeastFinalMicro => Math.Max(SpentMicro, SettledMicro);
 
     private static ulong DepositOf(EscrowChannel? escrow) => escrow is null ? 0 : (ulong)UInt128.Min(escrow.Deposit, Amount.MaxMicroUnits);
@@ -218,11 +227,11 @@ internal sealed partial record PayeeChannelState
     private static string? Objection(EscrowChannel escrow, ReadOnlySpan<byte> payee, ReadOnlySpan<byte> token) =>
         escrow switch
         {
-            { Finalized: true } => "The channel was closed before; a channel's id is never used again. Open another one with a fresh salt.",
-            { CloseRequestedAt: > 0 } => "The payer has asked the escrow to close this channel; open another one.",
-            _ when !escrow.Payee.Span.SequenceEqual(payee) => "The channel in the escrow pays another wallet than this peer's.",
-            _ when !escrow.Token.Span.SequenceEqual(token) => "The channel in the escrow holds another token than this peer takes.",
-            _ when escrow.Deposit <= escrow.Settled => "The channel in the escrow holds nothing.",
+            { Finalized: true } => "The channel is already closed, and channel IDs cannot be reused. Open a new channel with a new salt.",
+            { CloseRequestedAt: > 0 } => "The payer has requested to close this channel in the escrow. Open a new channel.",
+            _ when !escrow.Payee.Span.SequenceEqual(payee) => "The payee of the channel in the escrow is not this peer's wallet.",
+            _ when !escrow.Token.Span.SequenceEqual(token) => "The channel in the escrow holds a token that this peer does not accept.",
+            _ when escrow.Deposit <= escrow.Settled => "The channel in the escrow has no remaining funds.",
             _ => null,
         };
 
@@ -231,27 +240,27 @@ internal sealed partial record PayeeChannelState
         var terms = open.Terms;
         if (!ChannelIds.AreWellFormed(terms) || ChannelIds.ToId(ChannelIds.Of(terms)) != ChannelId)
         {
-            return "The channel's id is not the keccak256 of its terms.";
+            return "The channel ID does not match the keccak256 hash of the channel's terms.";
         }
 
         if (IdentityBindings.Verify(open.PayerBinding, out var reason) is not { } bound)
         {
-            return $"The payer's identity binding does not hold: {reason}.";
+            return $"The payer's identity binding is invalid: {reason}.";
         }
 
         return terms switch
         {
-            _ when bound.Peer.ToString() != open.PayerPeerId.Value => "The identity binding is another peer's than the caller's.",
-            _ when !bound.Address.Span.SequenceEqual(terms.Payer.Span) => "The payer's address is not the one of the identity binding.",
-            _ when !terms.Payee.Equals(own.Payee) => "The payee's address is not this peer's wallet.",
+            _ when bound.Peer.ToString() != open.PayerPeerId.Value => "The identity binding does not belong to the calling peer.",
+            _ when !bound.Address.Span.SequenceEqual(terms.Payer.Span) => "The payer's address does not match the identity binding.",
+            _ when !terms.Payee.Equals(own.Payee) => "The payee's address does not match this peer's wallet.",
             _ when !terms.Token.Equals(own.Token) || !terms.Escrow.Equals(own.Escrow) || terms.ChainId != own.ChainId =>
-                "Token, escrow and chain must be those of this peer's payment terms.",
-            _ when terms.Domain != (uint)ChannelDomain.Native => "Between peers vouchers are of the native domain.",
-            _ when terms.Currency != own.Currency => $"This peer is paid in {own.Currency}.",
-            _ when terms.DepositMicro == 0 => "The deposit is zero.",
+                "The token, escrow and chain must match this peer's payment terms.",
+            _ when terms.Domain != (uint)ChannelDomain.Native => "Channels between peers must use the native voucher domain.",
+            _ when terms.Currency != own.Currency => $"Unsupported currency: this peer accepts {own.Currency}.",
+            _ when terms.DepositMicro == 0 => "The deposit must be greater than zero.",
             _ when escrow is not null => null,
-            _ when open.Funded => "The escrow holds no channel with this id; open it there first, and wait until its transaction is confirmed.",
-            _ when terms.DepositMicro > Amount.MaxMicroUnits => "The deposit is over the largest amount that there is.",
+            _ when open.Funded => "The escrow has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.",
+            _ when terms.DepositMicro > Amount.MaxMicroUnits => "The deposit exceeds the maximum amount.",
             _ => null,
         };
     }

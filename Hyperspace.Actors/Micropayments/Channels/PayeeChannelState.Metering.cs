@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Streams that are paid for as they are delivered.</content>
 internal sealed partial record PayeeChannelState
 {
-    /// <summary>What of the accepted vouchers is not spent.</summary>
+    /// <summary>The amount of accepted vouchers that has not been spent.</summary>
     public Amount Balance => Micro(AcceptedMicro - SpentMicro);
 
     public PayeeDecision Decide(MeteringCommands.Meter meter)
@@ -28,7 +28,8 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 meter.StreamId,
                 ErrorCodes.Conflict,
-                "The payer was told what this stream has cost, its request id was used for a call, or it ran too long ago to be known; begin another one."
+                "The stream cannot be metered: its cost is already final, its request ID was used for a call, or it is too old to be tracked. "
+                    + "Start a new stream."
             );
         }
 
@@ -48,7 +49,7 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 meter.StreamId,
                 ErrorCodes.PaymentInsufficient,
-                $"The stream needs {Micro(amount)} more, and {Balance} is left of the vouchers. Send one over at least {Micro(SpentMicro + amount)}.",
+                $"The stream needs {Micro(amount)} more, but the voucher balance is {Balance}. Send a voucher for at least {Micro(SpentMicro + amount)}.",
                 SpentMicro + amount
             );
         }
@@ -57,7 +58,7 @@ internal sealed partial record PayeeChannelState
         return new PayeeDecision(happened, Apply(happened).Accepted(meter.StreamId, repeated: false, wasDelivered: false));
     }
 
-    /// <summary>The answer to one who waits for a balance; null while there is none yet.</summary>
+    /// <summary>Returns the reply for a stream that is waiting for a sufficient balance, or null if the stream must keep waiting.</summary>
     public object? Decide(MeteringCommands.AwaitBalance wait)
     {
         if (Terms is null || wait.PayerId != PayerPeerId)
@@ -65,17 +66,17 @@ internal sealed partial record PayeeChannelState
             return StrangerRefused().Reply;
         }
 
-        return wait.Amount.Currency != Currency ? RefuseVoucher(null, ErrorCodes.ChannelRefused, $"The channel is in {Currency}.").Reply
+        return wait.Amount.Currency != Currency ? RefuseVoucher(null, ErrorCodes.ChannelRefused, $"Currency mismatch: the channel uses {Currency}.").Reply
             : Balance >= wait.Amount ? Accepted("", repeated: true, wasDelivered: false)
             : Ended(null)?.Reply;
     }
 
-    /// <summary>The answer to one who has waited for it too long.</summary>
+    /// <summary>Returns the reply for a stream that timed out while waiting for a sufficient balance.</summary>
     public object Overdue(MeteringCommands.AwaitBalance wait) =>
         RefuseVoucher(
             null,
             ErrorCodes.PaymentInsufficient,
-            $"{Balance} is left of the vouchers, and {wait.Amount} is needed. Send one over at least {Micro(SpentMicro + wait.Amount.MicroUnits)}.",
+            $"The voucher balance is {Balance}, but {wait.Amount} is required. Send a voucher for at least {Micro(SpentMicro + wait.Amount.MicroUnits)}.",
             SpentMicro + wait.Amount.MicroUnits
         ).Reply;
 }

@@ -16,7 +16,7 @@ internal sealed partial record PayeeChannelState
 
         if (!Requests.TryGet(refund.RequestId, out var request) || request.IsVoided || refund.Amount != Micro(request.PriceMicro) || refund.Amount.IsZero)
         {
-            return Refuse(ErrorCodes.Conflict, "No payment of that amount is known for the call.");
+            return Refuse(ErrorCodes.Conflict, "No payment of that amount was found for the call.");
         }
 
         if (request.Refund is { } before)
@@ -26,11 +26,11 @@ internal sealed partial record PayeeChannelState
 
         if (request.IsDelivered)
         {
-            return Refuse(ErrorCodes.AlreadyServed, "The call was served.");
+            return Refuse(ErrorCodes.AlreadyServed, "The call was already served.");
         }
 
         return Phase != ChannelPhase.Open || CloseRequestedAt > 0
-            ? Refuse(ErrorCodes.ChannelNotFound, "The channel was closed while the call ran.")
+            ? Refuse(ErrorCodes.ChannelNotFound, "The channel was closed while the call was running.")
             : new PayeeDecision(
                 new PayeeChannelEvents.Refunded(refund.RequestId, refund.Amount.MicroUnits, ByteString.CopyFrom(refund.Record), refund.Tool)
                 {
@@ -40,6 +40,6 @@ internal sealed partial record PayeeChannelState
             );
     }
 
-    /// <summary>Whether the payer has paid as much for served calls as it gets back for failed ones, this one included.</summary>
+    /// <summary>Returns whether the payer's spending on served calls covers all of its refunds, including the specified refund.</summary>
     public bool Covers(PayeeChannelCommands.Refund refund) => CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
 }

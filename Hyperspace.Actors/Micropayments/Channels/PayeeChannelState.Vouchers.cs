@@ -24,15 +24,15 @@ internal sealed partial record PayeeChannelState
         var cumulative = accept.Voucher.CumulativeMicro;
         if (Requests.TryGet(accept.RequestId, out var before))
         {
-            // What was paid at one price is no entry to a dearer call.
+            // A payment at one price cannot be reused for a more expensive call.
             return !before.IsVoided && before.CumulativeMicro == cumulative && accept.Price.MicroUnits <= before.PriceMicro
                 ? new PayeeDecision(null, Accepted(accept.RequestId, repeated: true, before.IsDelivered) with { IsFromBefore = !before.IsRecent })
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.Conflict,
                     before.IsVoided
-                        ? "The payer was told that this request is not paid; call again with a new request id."
-                        : "This request was paid with another voucher or at a lower price; call again with a new request id."
+                        ? "This request was already reported as unpaid and voided. Retry with a new request ID."
+                        : "This request was already paid with a different voucher or at a lower price. Retry with a new request ID."
                 );
         }
 
@@ -46,7 +46,7 @@ internal sealed partial record PayeeChannelState
             return OverDeposit(accept.RequestId, cumulative);
         }
 
-        // All are at most 2^53, so no sum wraps.
+        // Every amount is at most 2^53, so the sums cannot overflow.
         var (balance, required) = (Math.Max(AcceptedMicro, cumulative) - SpentMicro, SpentMicro + accept.Price.MicroUnits);
         if (balance < accept.Price.MicroUnits || (accept.Price.IsZero && cumulative <= AcceptedMicro))
         {
@@ -54,13 +54,15 @@ internal sealed partial record PayeeChannelState
                 ? RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.PaymentStaleVoucher,
-                    $"The voucher's {Micro(cumulative)} is not above the {Micro(AcceptedMicro)} accepted already. Sign at least {Micro(required)}.",
+                    $"The voucher amount {Micro(cumulative)} does not exceed the {Micro(AcceptedMicro)} already accepted. "
+                        + $"Sign a voucher for at least {Micro(required)}.",
                     required
                 )
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.PaymentInsufficient,
-                    $"The request costs {accept.Price}, and {Micro(balance)} would be left of the voucher. Sign at least {Micro(required)}.",
+                    $"The request costs {accept.Price}, but the voucher provides a balance of only {Micro(balance)}. "
+                        + $"Sign a voucher for at least {Micro(required)}.",
                     required
                 );
         }
@@ -121,7 +123,7 @@ internal sealed partial record PayeeChannelState
         {
             return !before.IsVoided && spend.Amount.MicroUnits == before.PriceMicro
                 ? new PayeeDecision(null, Accepted(spend.RequestId, repeated: true, before.IsDelivered))
-                : RefuseVoucher(spend.RequestId, ErrorCodes.Conflict, "This request was paid over another amount, or called unpaid; use a new request id.");
+                : RefuseVoucher(spend.RequestId, ErrorCodes.Conflict, "This request was already paid with a different amount, or was voided. Use a new request ID.");
         }
 
         if (Ended(spend.RequestId) is { } ended)
@@ -131,7 +133,7 @@ internal sealed partial record PayeeChannelState
 
         if (spend.Amount.IsZero)
         {
-            return RefuseVoucher(spend.RequestId, ErrorCodes.InvalidAmount, "There is nothing to spend for a price of zero.");
+            return RefuseVoucher(spend.RequestId, ErrorCodes.InvalidAmount, "The amount to spend must be greater than zero.");
         }
 
         if (AcceptedMicro - SpentMicro < spend.Amount.MicroUnits)
@@ -140,7 +142,8 @@ internal sealed partial record PayeeChannelState
             return RefuseVoucher(
                 spend.RequestId,
                 ErrorCodes.PaymentInsufficient,
-                $"The request costs {spend.Amount}, and {Micro(AcceptedMicro - SpentMicro)} is left of the vouchers. Send one over at least {Micro(required)}.",
+                $"The request costs {spend.Amount}, but the voucher balance is {Micro(AcceptedMicro - SpentMicro)}. "
+                    + $"Send a voucher for at least {Micro(required)}.",
                 required
             );
         }
@@ -174,18 +177,18 @@ internal sealed partial record PayeeChannelState
 
         if (Requests.TryGet(resolve.RequestId, out var known))
         {
-            // The payer books the answer. Were a stream that broke metered on, its payer would sign too little from now on.
+            // The payer records this reply as the final cost. If metering continued for an interrupted stream, the payer's later vouchers would be too low.
             return new PayeeDecision(known.IsMetering ? new PayeeChannelEvents.MeteringEnded(resolve.RequestId) : null, View(resolve.RequestId));
         }
 
         if (resolve.RequestId.Length is 0 or > ChannelLimits.MaxRequestId)
         {
-            return Refuse(ErrorCodes.InvalidParams, $"A request id has 1 to {ChannelLimits.MaxRequestId} characters.");
+            return Refuse(ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestId} characters long.");
         }
 
         if (VoidedSinceVoucher >= ChannelLimits.MaxVoidedPerVoucher)
         {
-            return Refuse(ErrorCodes.RateLimited, $"{VoidedSinceVoucher} unpaid requests were asked for since the last voucher; pay for one first.");
+            return Refuse(ErrorCodes.RateLimited, $"Too many unpaid requests ({VoidedSinceVoucher}) were queried since the last voucher. Pay for a request first.");
         }
 
         var voided = new PayeeChannelEvents.Voided(resolve.RequestId);
@@ -194,13 +197,13 @@ internal sealed partial record PayeeChannelState
 
     private PayeeDecision? Objection(string requestId, Amount price, string? memo) =>
         requestId.Length is 0 or > ChannelLimits.MaxRequestId
-            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"A request id has 1 to {ChannelLimits.MaxRequestId} characters.")
-        : memo?.Length > ChannelLimits.MaxMemo ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"A memo has at most {ChannelLimits.MaxMemo} characters.")
+            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestId} characters long.")
+        : memo?.Length > ChannelLimits.MaxMemo ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemo} characters long.")
         : price.Currency != Currency
             ? RefuseVoucher(
                 requestId,
                 ErrorCodes.ChannelRefused,
-                $"The price is in {price.Currency} and the channel in {Currency}; open a channel in {price.Currency}."
+                $"The price is in {price.Currency}, but the channel uses {Currency}. Open a channel in {price.Currency}."
             )
         : null;
 
@@ -210,18 +213,18 @@ internal sealed partial record PayeeChannelState
             : RefuseVoucher(
                 requestId,
                 ErrorCodes.PaymentBadSignature,
-                "The voucher is not signed by the channel's payer. Sign EIP-712 Voucher(bytes32 channelId,uint128 cumulativeAmount) of this channel "
-                    + "with its key; low s, v 27 or 28."
+                "The voucher is not signed by the channel's payer. Sign the EIP-712 struct Voucher(bytes32 channelId,uint128 cumulativeAmount) for "
+                    + "this channel with the payer's key. The signature must have a low s value, and v must be 27 or 28."
             );
 
-    /// <summary>A channel that is closing, closed, or asked on chain to be closed takes nothing more.</summary>
+    /// <summary>Returns a refusal if the channel is closing, is closed, or has a pending on-chain close request. Otherwise returns null.</summary>
     private PayeeDecision? Ended(string? requestId) =>
-        Phase != ChannelPhase.Open ? RefuseVoucher(requestId, ErrorCodes.ChannelNotFound, "The channel is closed; open another one.")
+        Phase != ChannelPhase.Open ? RefuseVoucher(requestId, ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel.")
         : CloseRequestedAt > 0
             ? RefuseVoucher(
                 requestId,
                 ErrorCodes.ChannelNotFound,
-                "The payer has asked the escrow to close the channel, so no voucher counts any more; open another one."
+                "The payer has requested to close the channel in the escrow, so vouchers are no longer accepted. Open a new channel."
             )
         : null;
 
@@ -229,7 +232,7 @@ internal sealed partial record PayeeChannelState
         RefuseVoucher(
             requestId,
             ErrorCodes.PaymentOverDeposit,
-            $"The voucher's {Micro(cumulativeMicro)} is over the channel's deposit of {Micro(DepositMicro)}; top it up first."
+            $"The voucher amount {Micro(cumulativeMicro)} exceeds the channel's deposit of {Micro(DepositMicro)}. Top up the channel first."
         );
 
     private VoucherAccepted Accepted(string requestId, bool repeated, bool wasDelivered) =>

@@ -7,19 +7,18 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The payee's side of one channel: <c>accepted</c> is the highest voucher, <c>spent</c> what of it was used for requests,
-/// and what is between them is the payer's balance. A request is paid once; a refused voucher changes nothing.
-/// Immutable and pure.
+/// The payee's state of one channel. The accepted amount is the highest voucher, the spent amount is the part used for requests, and the difference is the
+/// payer's balance. A request is paid at most once, and a rejected voucher changes nothing. This type is immutable and does no I/O.
 /// </summary>
-/// <param name="ChannelId">The channel.</param>
-/// <param name="Checks">How vouchers are checked; null: by their signatures.</param>
+/// <param name="ChannelId">The channel ID.</param>
+/// <param name="Checks">A custom voucher verifier, or null to verify signatures.</param>
 internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChecks? Checks = null)
 {
     private readonly Lazy<Func<Voucher, bool>>? _isSigned;
 
     public PayerId PayerPeerId { get; init; } = new("");
 
-    /// <summary>Null until the channel is open.</summary>
+    /// <summary>The channel's terms, or null if the channel has not been opened.</summary>
     public ChannelTerms? Terms
     {
         get;
@@ -34,10 +33,10 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
         }
     }
 
-    /// <summary>What vouchers may come to.</summary>
+    /// <summary>The deposit, which is the maximum cumulative amount of a voucher.</summary>
     public ulong DepositMicro { get; init; }
 
-    /// <summary>The escrow holds the deposit.</summary>
+    /// <summary>Whether an escrow holds the deposit.</summary>
     public bool OnChain { get; init; }
 
     public ulong AcceptedMicro { get; init; }
@@ -46,41 +45,41 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
 
     public long Vouchers { get; init; }
 
-    /// <summary>The signature of the highest voucher: with it the payee can claim.</summary>
+    /// <summary>The signature of the highest voucher, which the payee needs to claim the funds.</summary>
     public ByteString HighestSignature { get; init; } = ByteString.Empty;
 
     public int VoidedSinceVoucher { get; init; }
 
-    /// <summary>What the escrow has paid out, as far as was seen; what is final once closed.</summary>
+    /// <summary>The amount that the escrow had paid out when last read, or the final settled amount after the channel is closed.</summary>
     public ulong SettledMicro { get; init; }
 
-    /// <summary>The payer asked the escrow to close, in unix seconds; 0: it did not.</summary>
+    /// <summary>The time at which the payer requested a close in the escrow, in Unix seconds, or 0 if there is no such request.</summary>
     public ulong CloseRequestedAt { get; init; }
 
     public ChannelPhase Phase { get; init; }
 
-    /// <summary>What the final voucher signs, while closing.</summary>
+    /// <summary>The cumulative amount of the final voucher while the channel is closing.</summary>
     public ulong FinalMicro { get; init; }
 
     public ByteString FinalSignature { get; init; } = ByteString.Empty;
 
-    /// <summary>How often closing was begun: each attempt on chain is an intent of its own.</summary>
+    /// <summary>The number of close attempts. Each on-chain attempt is a separate intent.</summary>
     public int ClosingAttempts { get; init; }
 
-    /// <summary>Why the escrow did not carry the closing out, if it didn't.</summary>
+    /// <summary>The reason that the close transaction failed, or null if it has not failed.</summary>
     public string? ClosingProblem { get; init; }
 
     public ulong RefundedMicro { get; init; }
 
-    /// <summary>What was given back of failed calls; it is not in <see cref="SpentMicro"/> any more.</summary>
+    /// <summary>The total refunded for failed calls. This amount is excluded from <see cref="SpentMicro"/>.</summary>
     public ulong CallRefundsMicro { get; init; }
 
-    /// <summary>What served calls and streams have cost.</summary>
+    /// <summary>The total cost of served calls and streams.</summary>
     public ulong ServedMicro { get; init; }
 
     public RecentRequests<PayeeRequest> Requests { get; init; } = new();
 
-    /// <summary>The journal has been read; not part of it.</summary>
+    /// <summary>Whether journal recovery has completed. This value is not persisted.</summary>
     public bool IsRecovered { get; init; }
 
     private Currency Currency => Terms is null ? Currency.Usdc : Currency.Parse(Terms.Currency);
@@ -194,10 +193,10 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
                 ClosingProblem = null,
             },
             ChannelBatch batch => batch.Events.Aggregate(this, (state, e) => state.Apply(e)),
-            _ => throw new ArgumentException($"{happened.GetType().Name} cannot happen to a payee's channel.", nameof(happened)),
+            _ => throw new ArgumentException($"Unexpected event {happened.GetType().Name} for a payee channel.", nameof(happened)),
         };
 
-    /// <summary>Whether calls run here that were paid over this channel: it knows of them while it is in memory.</summary>
+    /// <summary>Whether any calls paid over this channel are still running. Running calls are tracked only while the actor is in memory.</summary>
     public bool HasRuns => Requests.OldestFirst.Any(r => r.Value is { ForRun: true, IsRecent: true, IsDelivered: false });
 
     public PayeeChannelView View(string? requestId = null)
@@ -234,9 +233,9 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherChe
         new(null, new VoucherRefused(ChannelId, code, message, View(requestId), requiredMicro is { } required ? Micro(required) : null));
 
     private PayeeDecision StrangerRefused() =>
-        new(null, new VoucherRefused(ChannelId, ErrorCodes.ChannelNotFound, "No channel with this id was opened by this payer; open one first.", null));
+        new(null, new VoucherRefused(ChannelId, ErrorCodes.ChannelNotFound, "This payer has no channel with this ID. Open a channel first.", null));
 
-    private static PayeeDecision NotFound() => Refuse(ErrorCodes.ChannelNotFound, "This peer knows no channel with this id; open one with channel.open.");
+    private static PayeeDecision NotFound() => Refuse(ErrorCodes.ChannelNotFound, "This peer has no channel with this ID. Open a channel with channel.open.");
 
     private Amount Micro(ulong micro) => new(micro, Currency);
 }

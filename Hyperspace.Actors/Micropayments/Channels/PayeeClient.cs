@@ -7,10 +7,15 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The payer's calls to a payee: <c>channel.*</c>. A call that fails is a value: the reply, or why there is none.</summary>
+/// <summary>
+/// The payer's client for a payee's <c>channel.*</c> RPC methods. Each method returns either the reply or a failure message instead of throwing.
+/// </summary>
 internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
 {
-    /// <summary>Asks for the terms on which the payee is paid, on a chain or (0) as it prefers, and for this peer's channels, if that is given.</summary>
+    /// <summary>
+    /// Requests the payee's payment terms for a chain, or its preferred terms if the chain ID is 0. If a channels query is specified, the reply also includes
+    /// this peer's channels.
+    /// </summary>
     public Task<(ChannelTermsReply? Reply, string? Failure)> TermsAsync(string payeePeerId, string currency, ulong chainId, ChannelsQuery? channels = null) =>
         CallAsync(
             payeePeerId,
@@ -24,7 +29,7 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
             ChannelTermsReply.Parser
         );
 
-    /// <summary>Asks the payee to open a channel.</summary>
+    /// <summary>Requests that the payee open a channel.</summary>
     public Task<(OpenChannelReply? Reply, string? Failure)> OpenAsync(string payeePeerId, ChannelTerms terms, IdentityBinding binding, bool funded) =>
         CallAsync(
             payeePeerId,
@@ -38,7 +43,7 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
             OpenChannelReply.Parser
         );
 
-    /// <summary>Asks the payee whether a request was paid; if not, it won't be.</summary>
+    /// <summary>Queries whether a request was paid. The payee voids an unpaid request, so that it cannot be paid later.</summary>
     public Task<(ChannelStanding? Reply, string? Failure)> StatusAsync(string payeePeerId, byte[] channelId, string requestId) =>
         CallAsync(
             payeePeerId,
@@ -47,11 +52,11 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
             ChannelStanding.Parser
         );
 
-    /// <summary>Pays the payee itself.</summary>
+    /// <summary>Sends a voucher directly to the payee.</summary>
     public Task<(VoucherPaymentReply? Reply, string? Failure)> PayAsync(string payeePeerId, VoucherPayment payment) =>
         CallAsync(payeePeerId, RpcMethods.ChannelVoucher, payment, VoucherPaymentReply.Parser);
 
-    /// <summary>Asks the payee to raise the deposit.</summary>
+    /// <summary>Requests that the payee increase a channel's deposit.</summary>
     public Task<(ChannelReply? Reply, string? Failure)> TopUpAsync(string payeePeerId, byte[] channelId, ulong depositMicro) =>
         CallAsync(
             payeePeerId,
@@ -60,7 +65,7 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
             ChannelReply.Parser
         );
 
-    /// <summary>Asks the payee to close the channel with the final voucher.</summary>
+    /// <summary>Requests that the payee close the channel with the final voucher.</summary>
     public Task<(ChannelReply? Reply, string? Failure)> CloseAsync(string payeePeerId, Voucher final, ulong callRefundsMicro) =>
         CallAsync(payeePeerId, RpcMethods.ChannelClose, new CloseChannel { Voucher = final, CallRefundsMicro = callRefundsMicro }, ChannelReply.Parser);
 
@@ -71,7 +76,7 @@ internal sealed class PayeeClient(UnaryCall call, TimeSpan deadline)
         {
             var frame = await call(PeerId.Parse(peer), method, request.ToByteArray(), deadline).ConfigureAwait(false);
 
-            // What nobody here knows would be journalled with the terms of a channel.
+            // Discard unknown fields, which would otherwise be persisted with the channel's terms.
             return (parser.WithDiscardUnknownFields(true).ParseFrom(frame.Span), null);
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)

@@ -4,15 +4,15 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>What payer channels need of their peer.</summary>
-/// <param name="Identity">Whose wallet signs.</param>
-/// <param name="Payees">Calls to payees.</param>
-/// <param name="Escrow">Funds channels on chain.</param>
-/// <param name="DepositMicro">The deposit to propose.</param>
-/// <param name="Window">Vouchers in flight at once.</param>
-/// <param name="Time">The clock.</param>
-/// <param name="Times">How long to wait for what.</param>
-/// <param name="NewSalt">32 random bytes, for the salt of a new channel.</param>
+/// <summary>The peer-wide dependencies of payer channel actors.</summary>
+/// <param name="Identity">The identity whose wallet signs vouchers.</param>
+/// <param name="Payees">The client for calls to payees.</param>
+/// <param name="Escrow">The service that funds channels on chain.</param>
+/// <param name="DepositMicro">The deposit to propose for a new channel, in micro-units.</param>
+/// <param name="Window">The maximum number of in-flight vouchers per channel.</param>
+/// <param name="Time">The time provider.</param>
+/// <param name="Times">The payer's timeouts and retry delays.</param>
+/// <param name="NewSalt">A function that returns 32 random bytes for the salt of a new channel.</param>
 internal sealed record Payer(
     PeerIdentity Identity,
     PayeeClient Payees,
@@ -24,6 +24,6 @@ internal sealed record Payer(
     Func<byte[]> NewSalt
 )
 {
-    /// <summary>The channels that were reconciled with their payee since this process began.</summary>
+    /// <summary>The channels that have been reconciled with their payee since this process started.</summary>
     public ConcurrentDictionary<ChannelKey, bool> Reconciled { get; } = new();
 }

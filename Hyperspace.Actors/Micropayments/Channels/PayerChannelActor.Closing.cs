@@ -43,7 +43,7 @@ internal sealed partial class PayerChannelActor
             }
         );
 
-        // What was signed before is not paid again, so it needs no budget; and without one, nothing new is signed.
+        // A request that already has a voucher is not paid again, so it needs no budget. Repeat never signs a new voucher.
         var sending =
             send.SessionId is null ? SendAsync(self, pay, pay)
             : State.VoucherOf(send.RequestId) is { } known
@@ -60,11 +60,11 @@ internal sealed partial class PayerChannelActor
     }
 
     private static Refusal Pending { get; } =
-        new(ErrorCodes.PaymentPending, "The payment's outcome is not known yet; ask for the channel before paying again, with the same request id.");
+        new(ErrorCodes.PaymentPending, "The outcome of the payment is not known yet. Check the channel before paying again, and reuse the same request ID.");
 
-    /// <param name="self">This actor.</param>
-    /// <param name="pay">What is paid.</param>
-    /// <param name="sign">Gives the voucher for it.</param>
+    /// <param name="self">A reference to this actor.</param>
+    /// <param name="pay">The payment to send.</param>
+    /// <param name="sign">The command that produces the payment's voucher.</param>
     private async Task<object> SendAsync(IActorRef self, PayerChannelCommands.Pay pay, IPayerChannelMessage sign)
     {
         try
@@ -73,7 +73,7 @@ internal sealed partial class PayerChannelActor
             {
                 return new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The channel cannot pay {pay.Price} now: its deposit is used up, or it is busy. Top it up, or try again."
+                    $"The channel cannot pay {pay.Price} now because its deposit is exhausted or it is busy. Top up the channel, or try again."
                 );
             }
 
@@ -96,7 +96,7 @@ internal sealed partial class PayerChannelActor
             {
                 PaymentStatus { Outcome: PaymentOutcome.Refused } when reply is { RefusedCode.Length: > 0 and <= 64 } => new Refusal(
                     reply.RefusedCode,
-                    $"The payee did not take the payment: {Cut(reply.RefusedMessage)}"
+                    $"The payee rejected the payment: {Cut(reply.RefusedMessage)}"
                 ),
                 PaymentStatus => status,
                 _ => Pending,
@@ -144,18 +144,20 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Sends the final voucher once nothing is in flight.</summary>
+    /// <summary>Sends the final voucher if the channel is closing and no vouchers are in flight.</summary>
     private void CloseWhenLanded()
     {
         if (State is { IsClosing: true, Terms: { } terms, InFlight.IsEmpty: true } && _isReconciled && !_isCallingClose)
         {
             _isCallingClose = true;
-            RefuseWaiting(new Refusal(ErrorCodes.ChannelNotFound, "The channel is being closed; try again when it is, and another one will be opened."));
+            RefuseWaiting(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closing. Try again after it has closed, and a new channel will be opened."));
             CallCloseAsync(State.Payee, State.InUse).PipeTo(Self, failure: e => new CloseAnswered(null, e.Message));
         }
     }
 
-    /// <summary>Closes a channel that another one has followed. Nothing is in flight over it, and nothing more is signed but the final voucher.</summary>
+    /// <summary>
+    /// Closes a channel that a newer channel has replaced. A replaced channel has no vouchers in flight, and only its final voucher remains to be signed.
+    /// </summary>
     private void CloseReplaced(EarlierChannel replaced, IActorRef replyTo) =>
         CallCloseAsync(State.Payee, replaced)
             .PipeTo(
@@ -179,10 +181,10 @@ internal sealed partial class PayerChannelActor
         Sender.Tell(
             reply switch
             {
-                null => new Refusal(ErrorCodes.PeerUnreachable, $"The payee could not be asked to close the channel; try again. {answered.Answer.Failure}"),
-                { RefusedCode.Length: > 0 } => new Refusal(ErrorCodes.ChannelRefused, $"The payee does not close the channel: {Cut(reply.RefusedMessage)}"),
+                null => new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. Try again. {answered.Answer.Failure}"),
+                { RefusedCode.Length: > 0 } => new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to close the channel: {Cut(reply.RefusedMessage)}"),
 
-                // On its way on chain: nobody waits any more, and the payee is asked until it is there.
+                // The close is pending on chain. Reply now, and poll the payee until the close is final.
                 _ => View() with { Phase = ChannelPhase.Closing },
             }
         );
@@ -193,8 +195,8 @@ internal sealed partial class PayerChannelActor
     }
 
     /// <summary>
-    /// The payee may have spent more than this side knows, within what was signed, or given some back: then it is asked again with that
-    /// much.
+    /// Sends the final voucher to the payee. If the payee reports more spending (within the signed amount) or more refunds than the payer recorded, retries
+    /// once with the corrected amount.
     /// </summary>
     private async Task<CloseAnswered> CallCloseAsync(string payee, EarlierChannel channel)
     {
@@ -223,7 +225,7 @@ internal sealed partial class PayerChannelActor
 
         if (answered.Reply?.Standing is { } standing && State.End(standing) is { } closed)
         {
-            // The payee may have closed it by itself.
+            // The payee may have closed the channel unilaterally.
             Commit(
                 State.IsClosing ? closed : new ChannelBatch([new PayerChannelEvents.ClosingBegun(), closed]),
                 () => TellAll(_closers, State.History().Channels.Last(c => c.Phase == ChannelPhase.Closed)),
@@ -242,17 +244,17 @@ internal sealed partial class PayerChannelActor
             var reason = Cut(refused.RefusedMessage);
             Commit(
                 new PayerChannelEvents.ClosingRefused(reason),
-                () => TellAll(_closers, new Refusal(ErrorCodes.ChannelRefused, $"The payee does not close the channel: {reason}")),
+                () => TellAll(_closers, new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to close the channel: {reason}")),
                 failed => TellAll(_closers, failed)
             );
             return;
         }
 
-        // On its way on chain, or the payee cannot be reached: it goes on by itself.
+        // The close is pending on chain or the payee is unreachable. Retry in the background.
         TellAll(
             _closers,
             answered.Reply is null
-                ? new Refusal(ErrorCodes.PeerUnreachable, $"The payee could not be asked to close the channel; it is asked again. {answered.Failure}")
+                ? new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. The request will be retried automatically. {answered.Failure}")
                 : State.View()
         );
         Retry(new RetryClose());

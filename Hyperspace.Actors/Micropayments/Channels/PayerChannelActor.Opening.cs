@@ -33,7 +33,7 @@ internal sealed partial class PayerChannelActor
         Command<RetryOpening>(_ => ResumeOpening());
     }
 
-    /// <summary>A deposit may lie in the escrow: what was begun is carried on.</summary>
+    /// <summary>Resumes an interrupted open of a funded channel, because its deposit may already be in the escrow.</summary>
     private void ResumeOpening()
     {
         if (State is { Terms: not null, IsOpen: false, Funded: true } && !_opening)
@@ -48,12 +48,12 @@ internal sealed partial class PayerChannelActor
         {
             ({ } reply, _) => new CreditReceived(reply.Credit),
             (null, var failure) => new NotOpened(
-                new Refusal(ErrorCodes.PeerUnreachable, $"The payee could not be asked for its credit: {failure} Nothing was signed; try again."),
+                new Refusal(ErrorCodes.PeerUnreachable, $"Could not get the available credit from the payee: {failure} Nothing was signed. Try again."),
                 ByPayee: false
             ),
         };
 
-    /// <summary>Raises the deposit or opens a channel, for the payment that waits first; why not, if it can't be.</summary>
+    /// <summary>Tops up the deposit or opens a channel for the first queued payment. Returns a refusal if neither is possible.</summary>
     private Refusal? MakeRoom(PayerChannelCommands.Pay pay, CreditReceived credit)
     {
         var (happened, refusal) = State.MakeRoom(pay, credit.Credit, _payer.Identity.Wallet.Address.Span, _payer.NewSalt(), _payer.DepositMicro);
@@ -76,7 +76,7 @@ internal sealed partial class PayerChannelActor
         return null;
     }
 
-    /// <summary>The deposit was raised for the payments that wait, or why not.</summary>
+    /// <summary>Completes a top-up that was started for queued payments, with either the channel's view or a refusal.</summary>
     private void Raised(object outcome)
     {
         if (_isRaising)
@@ -89,7 +89,7 @@ internal sealed partial class PayerChannelActor
     private void Open(PayerChannelCommands.Open open)
     {
         var refusal = _opening
-            ? new Refusal(ErrorCodes.Conflict, "A channel to this payee is being opened already; list the channels in a moment.")
+            ? new Refusal(ErrorCodes.Conflict, "A channel to this payee is already being opened. List the channels again shortly.")
             : State.CheckOpening(open);
         if (refusal is not null)
         {
@@ -107,11 +107,11 @@ internal sealed partial class PayerChannelActor
         {
             ({ Terms: { } terms, Binding: { } binding } reply, _) => new TermsReceived(open, terms, binding, reply.Credit),
             ({ } refused, _) => new NotOpened(
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee gives no terms: {Cut(refused.RefusedMessage)}"),
+                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to provide payment terms: {Cut(refused.RefusedMessage)}"),
                 ByPayee: false
             ),
             (null, var failure) => new NotOpened(
-                new Refusal(ErrorCodes.PeerUnreachable, $"The payee could not be asked for its terms: {failure} Nothing was signed; try again."),
+                new Refusal(ErrorCodes.PeerUnreachable, $"Could not get the payment terms from the payee: {failure} Nothing was signed. Try again."),
                 ByPayee: false
             ),
         };
@@ -141,7 +141,7 @@ internal sealed partial class PayerChannelActor
         var (list, key, terms, funded) = (_registry.Get<ActorKeys.Channels>(), State.ChannelKey, State.Terms!, State.Funded);
         OpenAsync(list, key, terms, funded)
             .PipeTo(Self, failure: e => new NotOpened(
-                new Refusal(ErrorCodes.Internal, $"The channel could not be opened: {e.Message} Nothing was signed; try again."),
+                new Refusal(ErrorCodes.Internal, $"The channel could not be opened: {e.Message} Nothing was signed. Try again."),
                 ByPayee: false
             ));
     }
@@ -158,7 +158,7 @@ internal sealed partial class PayerChannelActor
         catch (AskTimeoutException)
         {
             return new NotOpened(
-                new Refusal(ErrorCodes.Timeout, "The list of channels did not answer in time. Nothing was signed; try again."),
+                new Refusal(ErrorCodes.Timeout, "The request to the channel list timed out. Nothing was signed. Try again."),
                 ByPayee: false
             );
         }
@@ -173,11 +173,11 @@ internal sealed partial class PayerChannelActor
         {
             ({ Standing: { Known: true, Open: true } }, _) => new Opened(),
             ({ } refused, _) => new NotOpened(
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee does not open a channel: {Cut(refused.RefusedMessage)} Nothing was signed."),
+                new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to open a channel: {Cut(refused.RefusedMessage)} Nothing was signed."),
                 ByPayee: true
             ),
             (null, var failure) => new NotOpened(
-                new Refusal(ErrorCodes.PeerUnreachable, $"The payee could not be asked to open a channel: {failure} Nothing was signed; try again."),
+                new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to open a channel: {failure} Nothing was signed. Try again."),
                 ByPayee: false
             ),
         };
@@ -187,7 +187,7 @@ internal sealed partial class PayerChannelActor
     {
         if (State.Funded && !State.IsOpen && !failed.IsUnfunded)
         {
-            // The deposit lies in the escrow, or may soon: the payee is asked until it opens.
+            // The deposit is in the escrow or may be soon, so retry until the payee opens the channel.
             OpeningEnded(failed.Refusal);
             Retry(new RetryOpening());
         }
@@ -218,7 +218,7 @@ internal sealed partial class PayerChannelActor
 
     private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit);
 
-    /// <summary>The payee has answered; null: it does not say what credit it gives.</summary>
+    /// <summary>The payee's response to a credit query. The credit is null if the payee does not report it.</summary>
     private sealed record CreditReceived(PeerCredit? Credit);
 
     private sealed record Opened;

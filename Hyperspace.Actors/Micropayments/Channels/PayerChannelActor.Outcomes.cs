@@ -10,7 +10,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>What became of signed vouchers: as the caller reports it, or as the payee does when asked.</summary>
+/// <summary>Resolves the outcomes of signed vouchers, from the caller's report or by querying the payee.</summary>
 internal sealed partial class PayerChannelActor
 {
     private void ReportOutcome(PayerChannelCommands.ReportOutcome report)
@@ -51,12 +51,14 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Tells the sender what became of a request, now or when the payee has said it. One that still waits is not paid any more.</summary>
+    /// <summary>
+    /// Replies with the outcome of a request, either immediately or after the payee reports it. A payment for the request that is still queued is canceled.
+    /// </summary>
     private void Find(string requestId, SessionId? sessionId = null, bool alsoRefunds = false)
     {
         foreach (var sender in _waiting.Withdraw(requestId))
         {
-            sender.Tell(new Refusal(ErrorCodes.Conflict, $"The payment for {requestId} was withdrawn before it was signed."));
+            sender.Tell(new Refusal(ErrorCodes.Conflict, $"The payment for {requestId} was canceled before it was signed."));
         }
 
         if (alsoRefunds)
@@ -85,7 +87,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>The session asks, too, but only while it is in memory.</summary>
+    /// <summary>Starts polling the payee for a call's refund. The session also polls, but only while it is in memory.</summary>
     private void AwaitRefund(string requestId, SessionId? sessionId)
     {
         if (State.Await(requestId, sessionId) is { } awaited)
@@ -96,7 +98,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <param name="first">What the payee says first of the channel in use.</param>
+    /// <param name="first">The payee's first status report for the current channel.</param>
     private void AwaitMissedRefunds(ChannelStanding first)
     {
         _hasSeenRefunds = true;
@@ -110,7 +112,7 @@ internal sealed partial class PayerChannelActor
     {
         if (State.TermsOf(requestId) is not { } terms)
         {
-            // It was paid, if at all, over a channel that is closed, and is forgotten.
+            // If the request was paid at all, its channel is closed and the request is no longer tracked.
             _inFlight.Remove(requestId);
             if (State.AwaitedRefunds.ContainsKey(requestId))
             {
@@ -133,7 +135,7 @@ internal sealed partial class PayerChannelActor
             return;
         }
 
-        // Whatever goes wrong with asking, the answer is still out: it is asked again.
+        // Any failure leaves the outcome unknown, so the query is retried.
         AskAsync(State.Payee, ChannelIds.Of(terms), requestId, sessionId).PipeTo(Self, failure: _ => new RequestStatus(requestId, null, sessionId));
     }
 
@@ -142,7 +144,7 @@ internal sealed partial class PayerChannelActor
             ? new(requestId, standing, sessionId, standing.CallRefundsMicro)
             : new(requestId, null, sessionId);
 
-    /// <summary>The payee's word: a request that it does not call paid stays unpaid, for it has voided it.</summary>
+    /// <summary>Handles the payee's status for a request. A request that the payee reports as unpaid stays unpaid, because the payee has voided it.</summary>
     private void OnStatus(RequestStatus status)
     {
         var sessionId = status.SessionId
@@ -152,7 +154,7 @@ internal sealed partial class PayerChannelActor
         if (status.AtPayee is { } told && State.Recall(told, status.RequestId) is { } lost)
         {
             Log.Warning(
-                "The payee of {0} proves payments that the journal does not have, as after a backup was restored; they count from now on.",
+                "Payments missing from the journal of {0} were recovered from the payee's proof. This can happen after a backup is restored.",
                 PersistenceId
             );
             CommitLater(lost);
@@ -167,7 +169,7 @@ internal sealed partial class PayerChannelActor
         {
             if (resolved.HeldMicro > 0)
             {
-                Log.Warning("The payee of {0} has spent {1} micro-units of vouchers, more than it had said before", PersistenceId, resolved.HeldMicro);
+                Log.Warning("Inconsistent spending reported by the payee of {0}: {1} micro-units, which is more than it reported before", PersistenceId, resolved.HeldMicro);
             }
 
             if (!resolved.Accepted || status.AtPayee.RequestRefund.IsEmpty)
@@ -247,7 +249,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>A session whose price came back while nobody waited for it asks at once, and not when its next look is due.</summary>
+    /// <summary>Notifies the paying session of a refund if no caller is waiting for it, so that the session does not have to wait for its next poll.</summary>
     private void TellSession(PayerChannelEvents.Refunded refunded)
     {
         if (refunded.SessionId is { } sessionId && !_outcomeWaiters.ContainsKey(refunded.RequestId) && _registry.TryGet<ActorKeys.Sessions>(out var sessions))
@@ -285,7 +287,7 @@ internal sealed partial class PayerChannelActor
         _inFlight.Remove(resolved.RequestId);
         if (resolved is { Accepted: true, HeldMicro: 0 })
         {
-            // The payee has it in its journal: it says the same after a crash.
+            // Safe to defer: the payee has persisted the payment and reports the same outcome after a crash.
             CommitLater(resolved);
             Answer();
         }
@@ -316,8 +318,8 @@ internal sealed partial class PayerChannelActor
 
     private PaymentStatus Unknown(string requestId) => new(requestId, PaymentOutcome.Unknown, Micro(0));
 
-    /// <summary>What the payee says of a request, and what it has given back over the request's channel in all.</summary>
-    // A payee that is gone for good does not keep the channel in memory.
+    /// <summary>The payee's status for a request, and the total that the payee has refunded on the request's channel.</summary>
+    // Polling a permanently unreachable payee must not prevent passivation.
     private sealed record RequestStatus(string RequestId, ChannelStanding? AtPayee, SessionId? SessionId, ulong? RefundsMicro = null)
         : INotInfluenceReceiveTimeout;
 }

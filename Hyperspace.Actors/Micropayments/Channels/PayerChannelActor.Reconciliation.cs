@@ -21,7 +21,9 @@ internal sealed partial class PayerChannelActor
 
     private bool IsReconciliationDue => !_isReconciled && _waiting.Count + _postponed.Count + _questions.Count > 0;
 
-    /// <summary>Carries a command out when its payee has reported what it has, and refuses it when the payee cannot be asked.</summary>
+    /// <summary>
+    /// Wraps a command handler so that it runs only after reconciliation with the payee. The command is rejected if the payee is unreachable.
+    /// </summary>
     private Action<TCommand> OnceReconciled<TCommand>(Action<TCommand> handle)
         where TCommand : IPayerChannelMessage =>
         command =>
@@ -32,7 +34,7 @@ internal sealed partial class PayerChannelActor
             }
             else if (_postponed.Count >= ChannelLimits.MaxWaiting)
             {
-                Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"{ChannelLimits.MaxWaiting} commands wait for this payee already. Try again later."));
+                Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many commands are queued for this payee (maximum {ChannelLimits.MaxWaiting}). Try again later."));
             }
             else
             {
@@ -41,7 +43,7 @@ internal sealed partial class PayerChannelActor
             }
         };
 
-    /// <summary>Asks the payee, unless it is being asked for something else: then it is next.</summary>
+    /// <summary>Starts reconciliation with the payee. If another request to the payee is in progress, reconciliation starts after that request.</summary>
     private void Reconcile()
     {
         if (!_opening)
@@ -60,7 +62,7 @@ internal sealed partial class PayerChannelActor
             return new ChannelsReported(query, reply, failure);
         }
 
-        // Whether a deposit lies in an escrow, and how much, is read from its chain, whatever the payee says.
+        // Read escrow deposits from the chain instead of trusting the payee's report.
         using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
         var reported = reply.Channels.Take(ChannelLimits.MaxChannelsReported).ToList();
         reply.Channels.Clear();
@@ -75,7 +77,7 @@ internal sealed partial class PayerChannelActor
             var (held, unread) = await _payer.Escrow.ReadAsync(channel.Terms, deadline.Token).ConfigureAwait(false);
             if (unread is not null && state.IsEarlier(channel))
             {
-                // It is looked at again after the next start.
+                // The channel is checked again after the next restart.
                 continue;
             }
 
@@ -104,7 +106,7 @@ internal sealed partial class PayerChannelActor
             ReconciliationFailed(
                 new Refusal(
                     ErrorCodes.PeerUnreachable,
-                    $"This peer's channels to the payee could not be reconciled with what the payee has: {reported.Failure} Nothing was signed; try again."
+                    $"Could not reconcile this peer's channels with the payee: {reported.Failure} Nothing was signed. Try again."
                 )
             );
             return;
@@ -117,7 +119,7 @@ internal sealed partial class PayerChannelActor
             return;
         }
 
-        // Each answer is of its request only: what was paid in all is looked at when nothing is in flight any more.
+        // Apply each status to its own request only. Channel totals are compared when no vouchers are in flight.
         foreach (var (asked, answer) in reported.Query.Requests.Zip(reply.Requests))
         {
             _questions.Remove(asked.RequestId, out var sessionId);
@@ -144,7 +146,7 @@ internal sealed partial class PayerChannelActor
         if (lost is not null)
         {
             Log.Warning(
-                "The payee of {0} proves payments or channels that the journal does not have, as after a backup was restored; they count from now on.",
+                "Payments or channels missing from the journal of {0} were recovered from the payee's proof. This can happen after a backup is restored.",
                 PersistenceId
             );
         }
@@ -154,7 +156,7 @@ internal sealed partial class PayerChannelActor
         ResumePostponed(new CreditReceived(reply.Credit));
     }
 
-    /// <summary>What has waited for the payee's answer.</summary>
+    /// <summary>Resumes the queries, commands and payments that were waiting for reconciliation.</summary>
     private void ResumePostponed(CreditReceived credit)
     {
         foreach (var (requestId, sessionId) in TakeQuestions())
@@ -189,7 +191,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Whether calls may have been given back after which the payee was not asked yet; from now on it is.</summary>
+    /// <summary>Starts tracking calls that may have been refunded and have not been queried yet. Returns whether any such calls were found.</summary>
     private bool MissesRefunds(ChannelTermsReply reply)
     {
         if (_hasSeenRefunds || reply.Channels.FirstOrDefault(channel => State.IsInUse(channel.Standing))?.Standing is not { } standing)
@@ -215,6 +217,6 @@ internal sealed partial class PayerChannelActor
         return questions;
     }
 
-    /// <summary>What the payee has reported; null: it could not be asked.</summary>
+    /// <summary>The payee's response to a reconciliation query. The reply is null if the query failed.</summary>
     private sealed record ChannelsReported(ChannelsQuery Query, ChannelTermsReply? Reply, string? Failure) : INotInfluenceReceiveTimeout;
 }

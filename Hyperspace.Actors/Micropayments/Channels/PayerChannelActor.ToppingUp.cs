@@ -63,7 +63,7 @@ internal sealed partial class PayerChannelActor
 
         var (reply, failure) = await _payer.Payees.TopUpAsync(payee, ChannelIds.Of(terms), state.ToppingUpMicro).ConfigureAwait(false);
 
-        // What lies in the escrow counts, whether the payee has seen it yet or not.
+        // The escrow deposit is authoritative. If the payee has not seen it yet, retry instead of treating the reply as a refusal.
         return state.Funded && !(reply is { Standing: { } standing } && standing.DepositMicro >= state.ToppingUpMicro)
             ? new TopUpAnswered(null, failure ?? reply?.RefusedMessage)
             : new TopUpAnswered(reply, failure);
@@ -75,14 +75,14 @@ internal sealed partial class PayerChannelActor
         ChannelFaults.Hit(ChannelFaults.PayerTopUpAnswered);
         if (State.ToppingUpMicro > 0 && !State.Is(answered.ChannelId))
         {
-            // The reconciliation has put another channel in its place, whose deposit is to be raised by now.
+            // Reconciliation replaced the channel, and the pending top-up now applies to the new channel.
             ResumeTopUp();
             return;
         }
 
         if (State.ToppingUpMicro == 0)
         {
-            // The reconciliation has ended it meanwhile.
+            // Reconciliation completed the top-up in the meantime.
             TellAll(_toppers, State.View());
             Raised(State.View());
             return;
@@ -90,10 +90,10 @@ internal sealed partial class PayerChannelActor
 
         if (answered.Reply is null)
         {
-            // The payee may have raised it: this is asked again until it says so or not.
+            // The payee may have applied the top-up, so retry until the payee confirms or rejects it.
             var unreachable = new Refusal(
                 ErrorCodes.PeerUnreachable,
-                $"The payee could not be asked to raise the deposit; it is asked again. {answered.Failure}"
+                $"Could not reach the payee to increase the deposit. The request will be retried automatically. {answered.Failure}"
             );
             TellAll(_toppers, unreachable);
             Raised(unreachable);
@@ -103,7 +103,7 @@ internal sealed partial class PayerChannelActor
 
         _retryAfter = TimeSpan.Zero;
         var raised = answered.Reply.Standing is { Known: true } standing && standing.DepositMicro >= State.ToppingUpMicro;
-        var refusal = new Refusal(ErrorCodes.ChannelRefused, $"The payee does not raise the deposit: {Cut(answered.Reply.RefusedMessage)}");
+        var refusal = new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to increase the deposit: {Cut(answered.Reply.RefusedMessage)}");
         Commit(
             new PayerChannelEvents.TopUpEnded(raised ? State.ToppingUpMicro : State.DepositMicro),
             () =>

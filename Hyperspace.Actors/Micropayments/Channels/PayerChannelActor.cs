@@ -10,9 +10,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// One channel that this peer pays over. Journals what <see cref="PayerChannelState"/> decides, then signs and replies;
-/// opens the channel at the payee; lets payments wait for the vouchers in flight; and asks the payee what became of one when
-/// nobody else says: after a restart, on <see cref="PaymentOutcome.Unknown"/>, or when word of it is overdue.
+/// Manages one outgoing payment channel. The actor opens the channel with the payee, queues payments behind in-flight vouchers, and persists each decision of
+/// <see cref="PayerChannelState"/> before signing and replying. It queries the payee for a voucher's outcome after a restart, on
+/// <see cref="PaymentOutcome.Unknown"/>, or when no outcome is reported in time.
 /// </summary>
 internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelState>
 {
@@ -63,14 +63,14 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
     protected override void PostStop()
     {
-        RefuseWaiting(new Refusal(ErrorCodes.Internal, "The channel stopped before the voucher was signed. Try again."));
+        RefuseWaiting(new Refusal(ErrorCodes.Internal, "The channel actor stopped before the voucher was signed. Try again."));
         foreach (var waiting in (List<IActorRef>[])[_openers, _toppers, _closers])
         {
             TellAll(
                 waiting,
                 new Refusal(
                     ErrorCodes.Internal,
-                    "The channel stopped before it could tell what came of that. What was begun goes on; look at the channel in a moment."
+                    "The channel actor stopped before it could report the result. The operation will continue. Check the channel again shortly."
                 )
             );
         }
@@ -80,7 +80,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
             AnswerWaiters(requestId, Unknown(requestId));
         }
 
-        RefusePostponed(new Refusal(ErrorCodes.Internal, "The channel stopped before that was begun. Try again."));
+        RefusePostponed(new Refusal(ErrorCodes.Internal, "The channel actor stopped before the operation started. Try again."));
         base.PostStop();
     }
 
@@ -89,7 +89,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         var channels = _registry.Get<ActorKeys.PayerChannels>();
         if (!IsIdle)
         {
-            // Nobody may ask for it, and what it has begun must go on.
+            // Send a message to restart the entity. Its pending work must continue even if no other message arrives.
             channels.Tell(new PayerChannelCommands.Get(State.ChannelKey), ActorRefs.NoSender);
         }
 
@@ -104,7 +104,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         Context.SetReceiveTimeout(IdleTimeout);
         _isReconciled = _payer.Reconciled.ContainsKey(State.ChannelKey);
 
-        // The last paid call tells whether the others have to be asked for.
+        // The status of the most recently paid call shows whether the earlier calls must be queried too.
         if (State.LastPaid.LastOrDefault(paid => State.MayBeRefunded(paid.RequestId)) is { } last)
         {
             AwaitRefund(last.RequestId, last.SessionId);
@@ -127,7 +127,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         ChannelFaults.HitAfter(happened);
         if (happened is PayerChannelEvents.Confirmed)
         {
-            Log.Info("A channel to pay {0} is open", State.ChannelKey);
+            Log.Info("Outgoing channel opened: {0}", State.ChannelKey);
         }
     }
 
@@ -144,7 +144,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
             default:
                 if (!_waiting.TryAdd(pay, sender))
                 {
-                    sender.Tell(new Refusal(ErrorCodes.RateLimited, $"{ChannelLimits.MaxWaiting} payments to this payee wait already. Try again later."));
+                    sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many payments are queued for this payee (maximum {ChannelLimits.MaxWaiting}). Try again later."));
                     return;
                 }
 
@@ -154,7 +154,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         }
     }
 
-    /// <param name="credit">What the payee said a moment ago.</param>
+    /// <param name="credit">The credit that the payee has just reported, or null if the payee has not been queried.</param>
     private void Next(CreditReceived? credit = null)
     {
         if (IsReconciliationDue)
@@ -177,7 +177,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                     _opening = true;
                     CreditAsync(pay)
                         .PipeTo(Self, failure: e => new NotOpened(
-                            new Refusal(ErrorCodes.Internal, $"The payee could not be asked for its credit: {e.Message} Nothing was signed; try again."),
+                            new Refusal(ErrorCodes.Internal, $"Could not get the available credit from the payee: {e.Message} Nothing was signed. Try again."),
                             ByPayee: false
                         ));
                     return;
@@ -226,7 +226,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                 sender.Tell(refuse.Refusal);
                 break;
             default:
-                throw new InvalidOperationException($"{decision.GetType().Name} is not carried out.");
+                throw new InvalidOperationException($"Unexpected payment decision: {decision.GetType().Name}.");
         }
     }
 
@@ -252,11 +252,11 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         {
             sender.Tell(
                 State.InFlight.IsEmpty
-                    ? new Refusal(ErrorCodes.Timeout, $"The payment for {pay.RequestId} waited too long and was not signed. Try again.")
+                    ? new Refusal(ErrorCodes.Timeout, $"The payment for {pay.RequestId} timed out in the queue and was not signed. Try again.")
                     : new Refusal(
                         ErrorCodes.PaymentPending,
-                        $"{State.InFlight.Count} payments to this payee are not settled yet, and no more may be on their way. "
-                            + $"{pay.RequestId} was not signed; try again when the payee can be reached."
+                        $"The payment for {pay.RequestId} was not signed because {State.InFlight.Count} earlier payments to this payee are still in "
+                            + $"flight. Try again when the payee is reachable."
                     )
             );
         }
@@ -279,14 +279,14 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
     private object Repeated(string requestId) =>
         State.VoucherOf(requestId) is { } known
             ? Voucher(known.Terms, requestId, known.PriceMicro, known.CumulativeMicro)
-            : new Refusal(ErrorCodes.NotFound, $"No payment for {requestId} is remembered.");
+            : new Refusal(ErrorCodes.NotFound, $"No payment was found for request {requestId}.");
 
     private VoucherSigned Voucher(ChannelTerms terms, string requestId, ulong priceMicro, ulong cumulativeMicro) =>
         new(requestId, _signer.Sign(terms, cumulativeMicro), Micro(priceMicro));
 
     private Amount Micro(ulong micro) => new(micro, State.Terms is { } terms ? Currency.Parse(terms.Currency) : Currency.Usdc);
 
-    /// <summary>Tries something again by itself, later each time until it has worked.</summary>
+    /// <summary>Schedules a retry message with exponential backoff.</summary>
     private void Retry(object message)
     {
         _retryAfter =
@@ -300,7 +300,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
     private sealed record Sweep : INotInfluenceReceiveTimeout;
 
-    /// <summary>When the payee is asked about a voucher in flight, or about a call whose price it may give back.</summary>
+    /// <summary>The polling schedule for an in-flight voucher or a pending refund.</summary>
     private sealed class VoucherTimeout(TimeSpan backoff)
     {
         public long Due { get; set; }

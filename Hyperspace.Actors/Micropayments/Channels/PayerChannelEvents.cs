@@ -6,104 +6,105 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>What happened on the payer's side of a channel. Amounts are micro-units.</summary>
+/// <summary>The persisted events of the payer's side of a channel. Amounts are in micro-units.</summary>
 internal static class PayerChannelEvents
 {
-    /// <summary>The payee will be asked to open a channel on these terms.</summary>
-    /// <param name="PayeePeerId">Who is to be paid.</param>
-    /// <param name="Terms">The terms, the deposit among them.</param>
-    /// <param name="Funded">The deposit is put into the escrow first.</param>
+    /// <summary>A channel was proposed. The payer sends the open request after this event is persisted.</summary>
+    /// <param name="PayeePeerId">The payee's peer ID.</param>
+    /// <param name="Terms">The channel's terms, including the deposit.</param>
+    /// <param name="Funded">Whether the deposit is transferred to the escrow first.</param>
     public sealed record Proposed(string PayeePeerId, ChannelTerms Terms, bool Funded = false);
 
-    /// <summary>The payee has opened it.</summary>
+    /// <summary>The payee opened the proposed channel.</summary>
     public sealed record Confirmed;
 
-    /// <summary>The payee will not open it; nothing was signed.</summary>
+    /// <summary>The proposed channel was abandoned because it could not be opened. No voucher was signed.</summary>
     public sealed record Withdrawn;
 
-    /// <summary>A voucher may leave from now on: the liability of this peer.</summary>
-    /// <param name="RequestId">The request that it pays.</param>
-    /// <param name="PriceMicro">What the request costs.</param>
-    /// <param name="CumulativeMicro">What it signs: all that is paid, all that is in flight, and this price.</param>
-    /// <param name="SessionId">The session that spends it, if any.</param>
-    /// <param name="Memo">What it is for, if that was said.</param>
+    /// <summary>A voucher was issued. From this point the voucher can be sent, so it is a liability of this peer.</summary>
+    /// <param name="RequestId">The ID of the request that the voucher pays for.</param>
+    /// <param name="PriceMicro">The price of the request.</param>
+    /// <param name="CumulativeMicro">The voucher's cumulative amount: the amount already paid, plus all in-flight payments, plus this price.</param>
+    /// <param name="SessionId">The session that makes the payment, if any.</param>
+    /// <param name="Memo">The purpose of the payment, if specified.</param>
     public sealed record VoucherIssued(string RequestId, ulong PriceMicro, ulong CumulativeMicro, SessionId? SessionId = null, string? Memo = null);
 
-    /// <summary>A payment in flight may cost more: another voucher may leave from now on.</summary>
-    /// <param name="RequestId">The stream.</param>
-    /// <param name="ByMicro">How much more.</param>
-    /// <param name="CumulativeMicro">What the voucher signs.</param>
+    /// <summary>The amount of an in-flight stream payment was increased. From this point the higher voucher can be sent.</summary>
+    /// <param name="RequestId">The stream's request ID.</param>
+    /// <param name="ByMicro">The amount of the increase.</param>
+    /// <param name="CumulativeMicro">The new voucher's cumulative amount.</param>
     public sealed record VoucherRaised(string RequestId, ulong ByMicro, ulong CumulativeMicro);
 
-    /// <summary>It is known what became of a voucher in flight.</summary>
-    /// <param name="RequestId">The request that it pays.</param>
-    /// <param name="Accepted">Whether it counts.</param>
-    /// <param name="HeldMicro">What the payee says it has spent in all, when that is more than follows from <paramref name="Accepted"/> and
-    /// was signed; else 0.</param>
-    /// <param name="CostMicro">What it has cost when that is less than its price, as of a stream that ended; else 0.</param>
+    /// <summary>The outcome of an in-flight voucher was determined.</summary>
+    /// <param name="RequestId">The ID of the request that the voucher pays for.</param>
+    /// <param name="Accepted">Whether the payee accepted the voucher.</param>
+    /// <param name="HeldMicro">
+    /// The total that the payee reports as spent, if that total was signed and is higher than <paramref name="Accepted"/> implies. Otherwise 0.
+    /// </param>
+    /// <param name="CostMicro">The actual cost if it is lower than the price, as for a completed stream. Otherwise 0.</param>
     public sealed record Resolved(string RequestId, bool Accepted, ulong HeldMicro = 0, ulong CostMicro = 0);
 
-    /// <summary>The payee gave the price of a failed call back: it is not owed any more.</summary>
-    /// <param name="RequestId">The call.</param>
-    /// <param name="AmountMicro">How much; at most what it cost.</param>
-    /// <param name="Record">The payee's signed record.</param>
-    /// <param name="SessionId">The session that had paid, if any.</param>
-    /// <param name="EarlierChannelId">The channel that it was paid over, when another one has taken its place or it was closed; null: the one in use.</param>
+    /// <summary>The payee refunded a failed call, so the amount is no longer owed.</summary>
+    /// <param name="RequestId">The request ID of the call.</param>
+    /// <param name="AmountMicro">The refunded amount, which is at most the cost of the call.</param>
+    /// <param name="Record">The payee's signed refund record.</param>
+    /// <param name="SessionId">The session that paid for the call, if any.</param>
+    /// <param name="EarlierChannelId">The replaced or closed channel that paid for the call, or null for the current channel.</param>
     public sealed record Refunded(string RequestId, ulong AmountMicro, ByteString Record, SessionId? SessionId = null, ChannelId? EarlierChannelId = null);
 
     /// <summary>
-    /// A paid call has failed or its outcome was lost: the payee is asked, also after a restart, until it says whether it gives the price back.
+    /// A paid call failed or its result was lost. The payer polls the payee, including after a restart, until the payee grants or denies a refund.
     /// </summary>
-    /// <param name="RequestId">The call.</param>
-    /// <param name="SessionId">The session that has paid, if any.</param>
+    /// <param name="RequestId">The request ID of the call.</param>
+    /// <param name="SessionId">The session that paid for the call, if any.</param>
     public sealed record RefundAwaited(string RequestId, SessionId? SessionId = null);
 
-    /// <summary>The payee keeps the price of a call for which <see cref="RefundAwaited"/> was written.</summary>
+    /// <summary>The payee did not refund a call for which <see cref="RefundAwaited"/> was persisted.</summary>
     public sealed record RefundDenied(string RequestId);
 
-    /// <summary>The deposit is to be raised to this: in the escrow, and at the payee.</summary>
+    /// <summary>A top-up to the specified deposit was started, both in the escrow and with the payee.</summary>
     public sealed record TopUpBegun(ulong DepositMicro);
 
-    /// <summary>The deposit is this from now on; the same as before when the payee refused the rise.</summary>
+    /// <summary>A top-up ended with the specified deposit. The deposit is unchanged if the payee refused the top-up.</summary>
     public sealed record TopUpEnded(ulong DepositMicro);
 
-    /// <summary>Nothing more is signed but the final voucher.</summary>
+    /// <summary>The channel started closing. Only the final voucher can still be signed.</summary>
     public sealed record ClosingBegun;
 
-    /// <summary>The payee refused the closing for good: the channel goes on.</summary>
+    /// <summary>The payee rejected the close request, so the channel stays open.</summary>
     public sealed record ClosingRefused(string Reason);
 
-    /// <summary>The payee got this much for good, and the rest of the deposit came back.</summary>
+    /// <summary>The channel was closed. The payee received the settled amount, and the rest of the deposit was refunded.</summary>
     public sealed record Closed(ulong SettledMicro, ulong RefundedMicro);
 
-    /// <summary>As <see cref="Closed"/>, of a channel that another one had followed.</summary>
+    /// <summary>A replaced channel was closed. See <see cref="Closed"/>.</summary>
     public sealed record EarlierClosed(ChannelId ChannelId, ulong SettledMicro, ulong RefundedMicro);
 }
 
-/// <summary>A request whose payment came to an end.</summary>
-/// <param name="PriceMicro">What it cost.</param>
-/// <param name="CumulativeMicro">What its voucher signed.</param>
-/// <param name="Accepted">Whether the payee took it.</param>
-/// <param name="Channel">How many channels there had been before the one that it was paid over.</param>
-/// <param name="LessMicro">What of the price was not charged.</param>
+/// <summary>The payer's record of a request whose payment has been resolved.</summary>
+/// <param name="PriceMicro">The price of the request, in micro-units.</param>
+/// <param name="CumulativeMicro">The cumulative amount of the request's voucher, in micro-units.</param>
+/// <param name="Accepted">Whether the payee accepted the voucher.</param>
+/// <param name="Channel">The zero-based position of the paying channel in the history of channels to this payee.</param>
+/// <param name="LessMicro">The part of the price that was not charged, in micro-units.</param>
 internal sealed record PayerRequest(ulong PriceMicro, ulong CumulativeMicro, bool Accepted, int Channel = 0, ulong LessMicro = 0)
 {
-    /// <summary>What the payee gave back of it.</summary>
+    /// <summary>The amount that the payee refunded, in micro-units.</summary>
     public ulong RefundedMicro { get; init; }
 
-    /// <summary>What it cost in the end.</summary>
+    /// <summary>The final cost of the request, in micro-units.</summary>
     public ulong CostMicro => PriceMicro - LessMicro - RefundedMicro;
 }
 
-/// <summary>A channel that another one has followed or may follow: its deposit was used up, or it was closed.</summary>
-/// <param name="Terms">Its terms.</param>
-/// <param name="SignedMicro">The highest voucher.</param>
-/// <param name="AcceptedMicro">What is known to be paid.</param>
-/// <param name="Vouchers">How many were signed.</param>
-/// <param name="DepositMicro">The deposit, top-ups included.</param>
-/// <param name="SettledMicro">What the payee got for good, when closed.</param>
-/// <param name="IsClosed">Whether it was closed.</param>
-/// <param name="Funded">Whether the deposit lay in the escrow.</param>
+/// <summary>A channel that was closed or whose deposit was exhausted, and that a newer channel has replaced or can replace.</summary>
+/// <param name="Terms">The channel's terms.</param>
+/// <param name="SignedMicro">The cumulative amount of the highest voucher.</param>
+/// <param name="AcceptedMicro">The amount that is confirmed as paid.</param>
+/// <param name="Vouchers">The number of signed vouchers.</param>
+/// <param name="DepositMicro">The deposit, including top-ups.</param>
+/// <param name="SettledMicro">The final amount that the payee received, if the channel is closed.</param>
+/// <param name="IsClosed">Whether the channel is closed.</param>
+/// <param name="Funded">Whether an escrow held the deposit.</param>
 internal sealed record EarlierChannel(
     ChannelTerms Terms,
     ulong SignedMicro,
@@ -115,10 +116,13 @@ internal sealed record EarlierChannel(
     bool Funded = false
 )
 {
-    /// <summary>What the payee gave back of failed calls; it is not in <see cref="AcceptedMicro"/> any more.</summary>
+    /// <summary>The total that the payee refunded for failed calls. This amount is excluded from <see cref="AcceptedMicro"/>.</summary>
     public ulong CallRefundsMicro { get; init; }
 
-    /// <summary>Credit of the payee that it takes for good: on trust, what is owed or may be.</summary>
+    /// <summary>
+    /// The amount of the payee's credit that this channel uses. For a credit channel, this is the deposit while open and the settled amount after closing. A
+    /// funded channel uses no credit.
+    /// </summary>
     public ulong CreditMicro =>
         Funded ? 0
         : IsClosed ? SettledMicro
@@ -131,7 +135,9 @@ internal sealed record EarlierChannel(
         return requiredMicro <= SignedMicro ? Math.Max(paid, requiredMicro) : paid;
     }
 
-    /// <summary>Whether the payee's standing says that it is closed, and nothing that cannot be.</summary>
+    /// <summary>
+    /// Returns whether the payee's status reports this channel as closed, with a settled amount that is within both the signed amount and the deposit.
+    /// </summary>
     public bool IsEndedBy(ChannelStanding standing) =>
         standing is { Known: true, Closed: true }
         && standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(Terms))
@@ -139,24 +145,24 @@ internal sealed record EarlierChannel(
         && standing.SettledMicro <= DepositMicro;
 }
 
-/// <summary>What is to be done about a payment.</summary>
+/// <summary>The action to take for a payment.</summary>
 internal abstract record PayDecision
 {
-    /// <summary>Journal the event, then hand the voucher out.</summary>
+    /// <summary>The decision to persist the event and then return the voucher.</summary>
     public sealed record Issue(PayerChannelEvents.VoucherIssued Event) : PayDecision;
 
-    /// <summary>Hand the same voucher out again.</summary>
+    /// <summary>The decision to return the voucher that was already issued for the request.</summary>
     public sealed record Repeat(ulong PriceMicro, ulong CumulativeMicro) : PayDecision;
 
-    /// <summary>As many vouchers are in flight as may be: wait for the end of one.</summary>
+    /// <summary>The decision to wait until an in-flight voucher is resolved, because no more vouchers can be issued now.</summary>
     public sealed record Wait : PayDecision;
 
-    /// <summary>The channel must be opened first, on the terms that were proposed before.</summary>
+    /// <summary>The decision to open the channel first, using the terms that were already proposed.</summary>
     public sealed record Open : PayDecision;
 
-    /// <summary>There is no channel, or its deposit does not hold the price: the payee is asked how much credit it gives.</summary>
+    /// <summary>The decision to query the payee's available credit, because there is no channel or the deposit does not cover the price.</summary>
     public sealed record AskCredit : PayDecision;
 
-    /// <summary>No.</summary>
+    /// <summary>The decision to reject the payment.</summary>
     public sealed record Refuse(Refusal Refusal) : PayDecision;
 }

@@ -7,10 +7,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>How the payer's side of a channel is written into the payments journal.</summary>
+/// <summary>The payments journal serialization for the payer's side of a channel.</summary>
 internal static class PayerChannelJournal
 {
-    /// <summary>Adds its events and its snapshot.</summary>
+    /// <summary>Registers the mappings for payer channel events and snapshots.</summary>
     public static JournalFormat MapPayerSide(this JournalFormat format) =>
         format
             .Map<PayerChannelEvents.Proposed, Journal.ChannelProposed>(
@@ -212,5 +212,5 @@ internal static class PayerChannelJournal
         };
 }
 
-/// <summary>The payer's side as it is written into a snapshot.</summary>
+/// <summary>A snapshot of the payer's side of a channel.</summary>
 internal sealed record PayerChannelSnapshot(PayerChannelState State);

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Explicit opening, top-ups and closing.</content>
 internal sealed partial record PayerChannelState
 {
-    /// <summary>What is proposed to a payee that gave these terms, or why nothing is.</summary>
+    /// <summary>Validates the payee's terms and returns either the event that proposes a channel or a refusal.</summary>
     public (PayerChannelEvents.Proposed? Event, Refusal? Refusal) Decide(
         PayerChannelCommands.Open open,
         PaymentTerms terms,
@@ -28,88 +28,94 @@ internal sealed partial record PayerChannelState
         {
             _ when terms.Currency != open.Deposit.Currency.Code => (
                 null,
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee takes {terms.Currency}, not {open.Deposit.Currency}.")
+                new Refusal(ErrorCodes.ChannelRefused, $"The payee accepts {terms.Currency}, not {open.Deposit.Currency}.")
             ),
             _ when open.ChainId is { } chain && chain != terms.ChainId => (
                 null,
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee is not paid on chain {chain}.")
+                new Refusal(ErrorCodes.ChannelRefused, $"The payee does not accept payments on chain {chain}.")
             ),
             _ when open.ChainId is null && open.Deposit.MicroUnits > roomMicro => (
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The payee gives this peer {Micro(roomMicro)} more credit of {Micro(limitMicro)} in all. Open with a smaller budget, or on a chain."
+                    $"Insufficient credit with the payee: {Micro(roomMicro)} of the {Micro(limitMicro)} limit is available. "
+                        + $"Open the channel with a smaller budget, or fund it on a chain."
                 )
             ),
             _ => (Propose(ChannelKey, terms, payer, random, open.Deposit.MicroUnits, funded: open.ChainId is not null), null),
         };
     }
 
-    /// <summary>Why a channel cannot be opened now, if it cannot.</summary>
+    /// <summary>Returns a refusal if a channel cannot be opened now, or null if it can.</summary>
     public Refusal? CheckOpening(PayerChannelCommands.Open open) =>
         open switch
         {
             _ when CheckKey(open.ChannelKey, open.Deposit.Currency) is { } refusal => refusal,
-            _ when open.Deposit.IsZero => new Refusal(ErrorCodes.InvalidAmount, "A channel needs a budget above zero."),
+            _ when open.Deposit.IsZero => new Refusal(ErrorCodes.InvalidAmount, "The channel's budget must be greater than zero."),
             _ when IsOpen => new Refusal(
                 ErrorCodes.Conflict,
-                $"A channel to this payee is open: {View().ChannelId}. Pay over it, top it up, or close it first."
+                $"Channel {View().ChannelId} to this payee is already open. Use it, top it up, or close it first."
             ),
             _ when Funded => BeingFunded,
             _ when Contradictions > MaxContradictions => new Refusal(
                 ErrorCodes.ChannelRefused,
-                "This payee has more than once called a voucher refused and kept it, so nothing more is signed for it. Use another provider."
+                "This payee has repeatedly kept vouchers that it reported as rejected, so no more vouchers will be signed for it. Use another provider."
             ),
             _ => null,
         };
 
-    // Another channel in its place would leave its deposit in the escrow, listed nowhere.
+    // Replacing a channel that is being funded would leave its deposit untracked in the escrow.
     private Refusal BeingFunded =>
-        new(ErrorCodes.Conflict, $"The channel {View().ChannelId} is being funded with {Micro(DepositMicro)}; try again when it is open.");
+        new(ErrorCodes.Conflict, $"Channel {View().ChannelId} is being funded with {Micro(DepositMicro)}. Try again when it is open.");
 
-    /// <summary>The event to journal first, a refusal, or neither when the deposit is that high already.</summary>
+    /// <summary>
+    /// Decides whether to start a top-up and returns the event to persist or a refusal. Both are null if the deposit is already high enough or the same top-up
+    /// is in progress.
+    /// </summary>
     public (PayerChannelEvents.TopUpBegun? Event, Refusal? Refusal) Decide(PayerChannelCommands.TopUp topUp) =>
         topUp switch
         {
             _ when !Is(topUp.ChannelId) || IsClosing => (null, NotOpen),
             _ when topUp.DepositMicro > Amount.MaxMicroUnits => (
                 null,
-                new Refusal(ErrorCodes.InvalidAmount, "The deposit is over the largest amount that there is.")
+                new Refusal(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount.")
             ),
             { FromMicro: { } from } when ToppingUpMicro == 0 && from != DepositMicro => (
                 null,
-                new Refusal(ErrorCodes.Conflict, $"The deposit was raised to {Micro(DepositMicro)} meanwhile; look whether that is enough, and try again.")
+                new Refusal(ErrorCodes.Conflict, $"The deposit was increased to {Micro(DepositMicro)} by another top-up. Try again if that is not enough.")
             ),
             _ when ToppingUpMicro > 0 && (topUp.FromMicro is not null || ToppingUpMicro != topUp.DepositMicro) => (
                 null,
-                new Refusal(ErrorCodes.Conflict, $"The channel is being topped up to {Micro(ToppingUpMicro)}; wait for it.")
+                new Refusal(ErrorCodes.Conflict, $"A top-up to {Micro(ToppingUpMicro)} is already in progress. Wait for it to complete.")
             ),
             _ when topUp.DepositMicro <= DepositMicro => (null, null),
             _ => (ToppingUpMicro > 0 ? null : new PayerChannelEvents.TopUpBegun(topUp.DepositMicro), null),
         };
 
-    /// <summary>The event to journal first, a refusal, or neither when it is closing already.</summary>
+    /// <summary>
+    /// Decides whether to start closing the channel and returns the event to persist or a refusal. Both are null if the channel is already closing.
+    /// </summary>
     public (PayerChannelEvents.ClosingBegun? Event, Refusal? Refusal) Decide(PayerChannelCommands.Close close) =>
         Is(close.ChannelId)
             ? ToppingUpMicro > 0
-                ? (null, new Refusal(ErrorCodes.Conflict, $"The channel is being topped up to {Micro(ToppingUpMicro)}; close it when that is done."))
+                ? (null, new Refusal(ErrorCodes.Conflict, $"A top-up to {Micro(ToppingUpMicro)} is in progress. Close the channel after the top-up completes."))
                 : (IsClosing ? null : new PayerChannelEvents.ClosingBegun(), null)
             : (null, NotOpen);
 
     /// <summary>
-    /// What the final voucher is over: what is paid as far as this side knows, or what the payee has spent or settled, when it
-    /// says so and has a voucher over as much. What the payee says that it gave back besides is not paid.
+    /// Returns the amount of the final voucher: the amount that the payer recorded as paid, minus any additional refunds that the payee reports. If the payee
+    /// reports a higher spent or settled amount and a signed voucher covers it, returns that amount instead.
     /// </summary>
     public ulong FinalMicro(ulong requiredMicro, ulong callRefundsMicro = 0) => InUse.FinalMicro(requiredMicro, callRefundsMicro);
 
-    /// <summary>The channel in use as it will be kept when another one follows it.</summary>
+    /// <summary>The current channel, in the form in which it is stored after being replaced.</summary>
     public EarlierChannel InUse => new(Terms!, SignedMicro, AcceptedMicro, Vouchers, DepositMicro, Funded: Funded) { CallRefundsMicro = CallRefundsMicro };
 
-    /// <summary>The channel of that id that another one has followed, and that is not closed; null: there is none.</summary>
+    /// <summary>Returns the replaced but unclosed channel with the specified ID, or null if there is none.</summary>
     public EarlierChannel? FindReplaced(ChannelId channelId) =>
         Used.Where((used, at) => IsReplaced(at) && ChannelIds.ToId(ChannelIds.Of(used.Terms)) == channelId).FirstOrDefault();
 
-    /// <summary>The end of such a channel by the payee's standing; null: it is not closed, or says what cannot be.</summary>
+    /// <summary>Returns the event that closes a replaced channel, or null if the payee's status is not a valid report that the channel is closed.</summary>
     public static PayerChannelEvents.EarlierClosed? End(EarlierChannel replaced, ChannelStanding standing) =>
         replaced.IsEndedBy(standing)
             ? new PayerChannelEvents.EarlierClosed(
@@ -119,12 +125,12 @@ internal sealed partial record PayerChannelState
             )
             : null;
 
-    /// <summary>The end by the payee's standing; null: it is not closed, or says what cannot be.</summary>
+    /// <summary>Returns the event that closes the current channel, or null if the payee's status is not a valid report that the channel is closed.</summary>
     public PayerChannelEvents.Closed? End(ChannelStanding standing) =>
         Terms is not null && InUse.IsEndedBy(standing) ? new PayerChannelEvents.Closed(standing.SettledMicro, DepositMicro - standing.SettledMicro) : null;
 
-    /// <summary>Whether a channel is open, and this one if it is given.</summary>
+    /// <summary>Returns whether a channel is open and, if an ID is specified, has that ID.</summary>
     public bool Is(ChannelId? channelId) => IsOpen && Terms is not null && (channelId is null || channelId == ChannelIds.ToId(ChannelIds.Of(Terms)));
 
-    public static Refusal NotOpen { get; } = new(ErrorCodes.ChannelNotFound, "This channel is not open; list the channels, or open one first.");
+    public static Refusal NotOpen { get; } = new(ErrorCodes.ChannelNotFound, "The channel is not open. List the existing channels, or open a channel first.");
 }

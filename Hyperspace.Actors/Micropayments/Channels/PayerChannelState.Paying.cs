@@ -11,7 +11,9 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Signed vouchers and their outcomes.</content>
 internal sealed partial record PayerChannelState
 {
-    /// <summary>A channel on trust to propose to a payee: its own terms, a salt of these 32 random bytes, and that deposit.</summary>
+    /// <summary>
+    /// Creates the event that proposes a credit channel with the payee's terms, the specified deposit, and a salt derived from 32 random bytes.
+    /// </summary>
     public static PayerChannelEvents.Proposed Propose(PayerChannelCommands.Pay pay, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
         Propose(pay.ChannelKey, pay.Terms, payer, random, depositMicro, funded: false);
 
@@ -27,11 +29,11 @@ internal sealed partial record PayerChannelState
             return SamePrice(pay, flying.PriceMicro, flying.CumulativeMicro);
         }
 
-        // A refused request never counted, so it may be paid for anew.
+        // A rejected request was never paid, so its ID can be reused.
         if (Requests.TryGet(pay.RequestId, out var ended) && ended.Accepted)
         {
             return ended.Channel != Used.Count
-                ? Refuse(ErrorCodes.Conflict, $"The request {pay.RequestId} was paid over an earlier channel. Use a new request id for another payment.")
+                ? Refuse(ErrorCodes.Conflict, $"Request {pay.RequestId} was already paid over an earlier channel. Use a new request ID for a new payment.")
                 : SamePrice(pay, ended.PriceMicro, ended.CumulativeMicro);
         }
 
@@ -39,13 +41,13 @@ internal sealed partial record PayerChannelState
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                "This payee has more than once called a voucher refused and kept it, so nothing more is signed for it. Use another provider."
+                "This payee has repeatedly kept vouchers that it reported as rejected, so no more vouchers will be signed for it. Use another provider."
             );
         }
 
         if (IsClosing)
         {
-            return Refuse(ErrorCodes.ChannelNotFound, "The channel is being closed; try again when it is, and another one will be opened.");
+            return Refuse(ErrorCodes.ChannelNotFound, "The channel is closing. Try again after it has closed, and a new channel will be opened.");
         }
 
         if (InFlight.Count >= VouchersAtOnce)
@@ -70,8 +72,8 @@ internal sealed partial record PayerChannelState
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
-                "The payee's terms (wallet, token, escrow or chain) are not those of the open channel. Discover the peer again; "
-                    + "if it has changed them, close this channel, and the next payment opens one on its new terms."
+                "The payee's terms (wallet, token, escrow or chain) do not match the open channel. Discover the peer again. "
+                    + "If its terms have changed, close this channel, and the next payment will open a channel with the new terms."
             );
         }
 
@@ -85,19 +87,19 @@ internal sealed partial record PayerChannelState
 
         return !InFlight.IsEmpty ? new PayDecision.Wait()
             : pay.FromDeposit
-                ? Refuse(ErrorCodes.PaymentOverDeposit, $"The channel has {Micro(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} left; top it up.")
+                ? Refuse(ErrorCodes.PaymentOverDeposit, $"The channel has only {Micro(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel.")
             : new PayDecision.AskCredit();
     }
 
     /// <summary>
-    /// What makes room for a payment for which credit was asked: a higher deposit on trust, or a channel. The event to journal, or why there is
-    /// no room; neither while the deposit is being raised already.
+    /// Decides how to cover a payment after a credit query: by topping up the credit channel or by proposing a new channel. Returns the event to persist or a
+    /// refusal. Both are null if a top-up is already in progress.
     /// </summary>
-    /// <param name="pay">The payment.</param>
-    /// <param name="told">What the payee says of its credit; null, when it does not: its terms and this side's books tell.</param>
-    /// <param name="payer">This peer's wallet.</param>
-    /// <param name="random">32 bytes, for the salt of a new channel.</param>
-    /// <param name="depositMicro">By how much to raise at least, if the credit allows it.</param>
+    /// <param name="pay">The payment to cover.</param>
+    /// <param name="told">The credit that the payee reported, or null to estimate the credit from the payee's terms and the payer's records.</param>
+    /// <param name="payer">This peer's wallet address.</param>
+    /// <param name="random">32 random bytes for the salt of a new channel.</param>
+    /// <param name="depositMicro">The minimum amount to add to the deposit, if enough credit is available.</param>
     public (object? Event, Refusal? Refusal) MakeRoom(
         PayerChannelCommands.Pay pay,
         PeerCredit? told,
@@ -128,14 +130,17 @@ internal sealed partial record PayerChannelState
         return raises ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + by, Amount.MaxMicroUnits)), null) : (Propose(pay, payer, random, by), null);
     }
 
-    /// <summary>What a request's voucher signs, if it was taken or is in flight: also one of an earlier channel.</summary>
+    /// <summary>
+    /// Returns the terms and amounts of a request's accepted or in-flight voucher, including vouchers of earlier channels. Returns null if there is no such
+    /// voucher.
+    /// </summary>
     public (ChannelTerms Terms, ulong PriceMicro, ulong CumulativeMicro)? VoucherOf(string requestId) =>
         InFlight.TryGetValue(requestId, out var flying) ? (Terms!, flying.PriceMicro, flying.CumulativeMicro)
         : Requests.TryGet(requestId, out var ended) && ended.Accepted
             ? (ended.Channel < Used.Count ? Used[ended.Channel].Terms : Terms!, ended.PriceMicro, ended.CumulativeMicro)
         : null;
 
-    /// <summary>What became of a request as far as this side knows; null when only the payee can tell.</summary>
+    /// <summary>Returns the outcome of a request from the payer's records, or null if the payee must be queried.</summary>
     public PaymentStatus? OutcomeOf(string requestId)
     {
         if (InFlight.ContainsKey(requestId))
@@ -148,13 +153,14 @@ internal sealed partial record PayerChannelState
             : Outcome(requestId, accepted: false, 0);
     }
 
-    /// <summary>The event that ends the request's voucher in flight, if it is.</summary>
+    /// <summary>Returns the event that resolves a request's in-flight voucher, or null if the request is not in flight.</summary>
     public PayerChannelEvents.Resolved? Resolve(string requestId, bool accepted) =>
         InFlight.ContainsKey(requestId) ? new PayerChannelEvents.Resolved(requestId, accepted) : null;
 
     /// <summary>
-    /// As above, by the payee's standing. What a payee says it has spent, within what was signed and beyond all that is paid or
-    /// in flight, counts as paid, whatever it says of the request, so that sessions never have spent less than is owed.
+    /// Returns the event that resolves an in-flight voucher from the payee's status, or null if the request is not in flight. Reported spending beyond all paid
+    /// and in-flight amounts counts as paid, up to the signed amount, even if the payee reports the request as unpaid. As a result, sessions never record less
+    /// spending than is owed.
     /// </summary>
     public PayerChannelEvents.Resolved? Resolve(string requestId, ChannelStanding standing)
     {
@@ -163,7 +169,7 @@ internal sealed partial record PayerChannelState
             return null;
         }
 
-        // Both sides count what was given back in the meantime, each as far as it knew.
+        // Add refunds back on both sides, because each side may have recorded a different refund total.
         var others = InFlightMicro - flying.PriceMicro + CallRefundsMicro;
         var spent = standing.Known && standing.SpentMicro <= SignedMicro ? standing.SpentMicro + Math.Min(standing.CallRefundsMicro, Amount.MaxMicroUnits) : 0;
         var held = spent > others ? Math.Min(spent - others, SignedMicro) : 0;
@@ -178,24 +184,24 @@ internal sealed partial record PayerChannelState
         );
     }
 
-    /// <summary>The event that lets a stream in flight cost more, or why it may not.</summary>
+    /// <summary>Decides whether to increase the payment for an in-flight stream and returns the event to persist or a refusal.</summary>
     public (PayerChannelEvents.VoucherRaised? Event, Refusal? Refusal) Decide(MeteringCommands.Raise raise)
     {
         if (Terms is null || !InFlight.ContainsKey(raise.RequestId))
         {
-            return (null, new Refusal(ErrorCodes.Conflict, $"No payment for {raise.RequestId} is in flight; begin the stream first."));
+            return (null, new Refusal(ErrorCodes.Conflict, $"No payment for {raise.RequestId} is in flight. Start the stream first."));
         }
 
         if (raise.By.Currency != Currency || raise.By.IsZero)
         {
-            return (null, new Refusal(ErrorCodes.InvalidAmount, $"A stream's payment is raised by an amount of {Currency} above zero."));
+            return (null, new Refusal(ErrorCodes.InvalidAmount, $"The increase of a stream payment must be in {Currency} and greater than zero."));
         }
 
         if (IsClosing || Contradictions > MaxContradictions)
         {
             return (
                 null,
-                new Refusal(ErrorCodes.ChannelRefused, "Nothing more is signed over this channel: it is being closed, or its payee has contradicted itself.")
+                new Refusal(ErrorCodes.ChannelRefused, "No more vouchers can be signed for this channel, because it is closing or its payee has reported inconsistent amounts.")
             );
         }
 
@@ -205,22 +211,22 @@ internal sealed partial record PayerChannelState
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The stream needs {raise.By} more, and the channel has {Micro(DepositMicro - Math.Min(promised, DepositMicro))} left. "
-                        + "Top the channel up before a stream that long."
+                    $"The stream needs {raise.By} more, but the channel has only {Micro(DepositMicro - Math.Min(promised, DepositMicro))} remaining. "
+                        + $"Top up the channel before starting a stream of this length."
                 )
             )
             : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.By.MicroUnits, promised + raise.By.MicroUnits), null);
     }
 
-    /// <summary>The event that ends a stream in flight that has cost so much.</summary>
+    /// <summary>Returns the event that resolves an in-flight stream at its final cost, or null if the stream is not in flight.</summary>
     public PayerChannelEvents.Resolved? Resolve(MeteringCommands.EndStream end) =>
         InFlight.TryGetValue(end.RequestId, out var flying)
             ? new PayerChannelEvents.Resolved(end.RequestId, !end.Cost.IsZero, 0, end.Cost.MicroUnits < flying.PriceMicro ? end.Cost.MicroUnits : 0)
             : null;
 
     /// <summary>
-    /// Credit of the payee that no channel has taken, as far as this side knows; deposits on trust count, used or not, and of closed channels
-    /// what was settled. Only the payee knows what it nets.
+    /// Estimates the available credit from the payer's records. Unclosed credit channels count with their full deposit, and closed channels with their settled
+    /// amount. The estimate ignores netting, which only the payee can compute.
     /// </summary>
     private ulong CreditLeftMicro(PaymentTerms terms)
     {
@@ -260,10 +266,10 @@ internal sealed partial record PayerChannelState
             .Aggregate(0UL, (sum, used) => sum + used.DepositMicro - Math.Min(used.AcceptedMicro, used.DepositMicro));
         return new Refusal(
             ErrorCodes.PaymentOverDeposit,
-            $"The request costs {pay.Price}; the open channel has {Micro(left)} left, and the payee gives this peer {Micro(credit.RoomMicro)} more "
-                + $"credit of {Micro(credit.LimitMicro)} in all. "
-                + (replaced > 0 ? $"Close the channels that were replaced: {Micro(replaced)} of it is left in them. Or pay" : "Pay")
-                + " the payee what is owed, so that it records it (ledger received), ask it for a higher limit (ledger limit), or use another provider."
+            $"Insufficient credit: the request costs {pay.Price}, the open channel has {Micro(left)} remaining, and {Micro(credit.RoomMicro)} of the "
+                + $"payee's {Micro(credit.LimitMicro)} credit limit is available. "
+                + (replaced > 0 ? $"Close the replaced channels to release {Micro(replaced)} of unused credit. Alternatively, pay" : "Pay")
+                + " the outstanding debt and have the payee record it (ledger received), request a higher limit (ledger limit), or use another provider."
         );
     }
 
@@ -273,25 +279,25 @@ internal sealed partial record PayerChannelState
     private static PayDecision SamePrice(PayerChannelCommands.Pay pay, ulong priceMicro, ulong cumulativeMicro) =>
         pay.Price.MicroUnits == priceMicro ? new PayDecision.Repeat(priceMicro, cumulativeMicro) : new PayDecision.Refuse(OtherPrice(pay.RequestId));
 
-    /// <summary>Why a request id is not paid under.</summary>
+    /// <summary>Returns the refusal for a request ID that already has a voucher for a different price.</summary>
     public static Refusal OtherPrice(string requestId) =>
-        new(ErrorCodes.Conflict, $"The request {requestId} has a voucher over another price. Use a new request id for another payment.");
+        new(ErrorCodes.Conflict, $"Request {requestId} already has a voucher for a different price. Use a new request ID for a new payment.");
 
     private Refusal? Check(PayerChannelCommands.Pay pay)
     {
         if (pay.RequestId.Length is 0 or > ChannelLimits.MaxRequestId)
         {
-            return new Refusal(ErrorCodes.InvalidParams, $"A request id has 1 to {ChannelLimits.MaxRequestId} characters.");
+            return new Refusal(ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestId} characters long.");
         }
 
         if (pay.Memo?.Length > ChannelLimits.MaxMemo)
         {
-            return new Refusal(ErrorCodes.InvalidParams, $"A memo has at most {ChannelLimits.MaxMemo} characters.");
+            return new Refusal(ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemo} characters long.");
         }
 
         if (pay.Price.IsZero)
         {
-            return new Refusal(ErrorCodes.InvalidAmount, "There is nothing to pay for a price of zero; call without a voucher.");
+            return new Refusal(ErrorCodes.InvalidAmount, "The price is zero, so no payment is needed. Call without a voucher.");
         }
 
         if (CheckKey(pay.ChannelKey, pay.Price.Currency) is { } refusal)
@@ -301,21 +307,21 @@ internal sealed partial record PayerChannelState
 
         if (pay.Terms.Currency != pay.Price.Currency.Code)
         {
-            return new Refusal(ErrorCodes.ChannelRefused, $"The payee takes {pay.Terms.Currency}, not {pay.Price.Currency}.");
+            return new Refusal(ErrorCodes.ChannelRefused, $"The payee accepts {pay.Terms.Currency}, not {pay.Price.Currency}.");
         }
 
-        // Once the channel is open, its payee is fixed and was proven.
+        // The payee of an open channel is fixed, and its binding was already verified.
         return CheckTerms(pay.Terms) ?? (IsOpen ? null : CheckBinding(Payee, pay.Terms, pay.PayeeBinding));
     }
 
     private Refusal? CheckKey(ChannelKey key, Currency currency) =>
-        key != ChannelKey ? new Refusal(ErrorCodes.InvalidParams, $"This is the channel {ChannelKey}, not {key}.")
-        : currency != key.Currency ? new Refusal(ErrorCodes.InvalidParams, $"The channel pays in {key.Currency}, not {currency}.")
+        key != ChannelKey ? new Refusal(ErrorCodes.InvalidParams, $"Channel key mismatch: expected {ChannelKey}, but got {key}.")
+        : currency != key.Currency ? new Refusal(ErrorCodes.InvalidParams, $"The channel uses {key.Currency}, not {currency}.")
         : null;
 
     private static Refusal? CheckTerms(PaymentTerms terms) =>
         terms.Payee.Length != Secp256k1.AddressSize || terms.Token.Length != Secp256k1.AddressSize || terms.Escrow.Length != Secp256k1.AddressSize
-            ? new Refusal(ErrorCodes.ChannelRefused, "The payee's terms are damaged: an address has 20 bytes. Discover the peer again.")
+            ? new Refusal(ErrorCodes.ChannelRefused, "The payee's terms are invalid: each address must be 20 bytes. Discover the peer again.")
             : null;
 
     private static Refusal? CheckBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding) =>
@@ -325,8 +331,8 @@ internal sealed partial record PayerChannelState
             ? null
             : new Refusal(
                 ErrorCodes.ChannelRefused,
-                $"The wallet in the terms is not proven to be the payee's{(reason.Length > 0 ? ": " + reason : "")}. Nothing was "
-                    + "signed; discover the peer again."
+                $"Could not verify that the wallet in the terms belongs to the payee{(reason.Length > 0 ? ": " + reason : "")}. Nothing was signed. "
+                    + $"Discover the peer again."
             );
 
     private static PayDecision.Refuse Refuse(string code, string message) => new(new Refusal(code, message));

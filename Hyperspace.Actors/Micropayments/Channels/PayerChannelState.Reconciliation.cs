@@ -15,8 +15,8 @@ internal sealed partial record PayerChannelState
     private const string KeptMemo = "kept by the payee, which had said that less was spent";
 
     /// <summary>
-    /// What the payee is asked before the first payment after a start: what became of the vouchers in flight and of calls that may be given back, and what
-    /// channels there are that are not known to be closed.
+    /// Creates the reconciliation query that is sent before the first payment after startup. The query requests the status of in-flight vouchers and pending
+    /// refunds, and all channels that are not known to be closed.
     /// </summary>
     public ChannelsQuery Query()
     {
@@ -34,8 +34,8 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Whether the chain must be asked what it has of a channel that the payee reports: of one that the journal lacks, and of one with a deposit in the
-    /// escrow that the payee reports otherwise than the journal has it.
+    /// Returns whether a channel that the payee reports must be verified on chain. Verification is required if the channel is missing from the journal, or if
+    /// it is funded and the report differs from the journal.
     /// </summary>
     public bool IsEscrowAsked(ProvenChannel reported) =>
         reported is { Terms: { } terms, Standing: { Known: true } standing }
@@ -48,11 +48,11 @@ internal sealed partial record PayerChannelState
         );
 
     /// <summary>
-    /// What counts of such a channel: where the escrow has it, the deposit and its end are the escrow's word and not the payee's. Null: nothing counts,
-    /// because the deposit that is said to lie in the escrow does not.
+    /// Replaces the deposit and closed state in a payee's report with the values from the escrow. Returns null if the channel should have an escrow deposit but
+    /// has none, in which case the report must be ignored.
     /// </summary>
-    /// <param name="reported">What the payee reports.</param>
-    /// <param name="held">What the escrow has; null: nothing.</param>
+    /// <param name="reported">The channel as reported by the payee.</param>
+    /// <param name="held">The channel's state in the escrow, or null if the escrow has no such channel.</param>
     public ProvenChannel? AsHeld(ProvenChannel reported, EscrowChannel? held)
     {
         if (held is null)
@@ -68,12 +68,12 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// What the payee proves and the journal does not have: channels that were opened, topped up or closed, payments, and calls that were given back. Null
-    /// when that is nothing, and while a voucher is in flight, whose price might be taken for one of those payments.
+    /// Returns the events that the payee has proven but the journal lacks: opens, top-ups, closes, payments and refunds. Returns null if nothing is missing.
+    /// Also returns null while a voucher is in flight, because its price could be mistaken for a missing payment.
     /// </summary>
-    /// <param name="reported">What the payee has reported, as far as it counts by <see cref="AsHeld"/>.</param>
-    /// <param name="binding">Proves its wallet.</param>
-    /// <param name="payer">This peer's wallet.</param>
+    /// <param name="reported">The channels that the payee reported, after verification by <see cref="AsHeld"/>.</param>
+    /// <param name="binding">The identity binding that proves the payee's wallet address.</param>
+    /// <param name="payer">This peer's wallet address.</param>
     public ChannelBatch? Reconcile(IEnumerable<ProvenChannel> reported, IdentityBinding? binding, ReadOnlyMemory<byte> payer)
     {
         if (!InFlight.IsEmpty || IdentityBindings.Verify(binding, out _) is not { } payee || payee.Peer.ToString() != Payee)
@@ -81,7 +81,8 @@ internal sealed partial record PayerChannelState
             return null;
         }
 
-        // The channel in use may have been closed before others were opened, and the one that is open now is used from now on.
+        // Process the current channel first, because it may have closed before the others opened. Process open channels last, so that an open channel becomes
+        // current.
         var channels = reported
             .Where(channel => IsBetween(channel, payer.Span, payee.Address.Span))
             .OrderBy(channel => Terms is not null && ChannelIds.Of(Terms).AsSpan().SequenceEqual(channel.Standing.ChannelId.Span) ? 0 : 1)
@@ -96,12 +97,12 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// What was paid and is not in the journal, as one payment, for a payee of an earlier version, which does not tell it before it is paid: it has spent
-    /// more than was ever signed here, and proves it by this peer's own signature. Null when there is nothing of that kind; without the proof the payee's
-    /// word changes nothing. Null, too, while another request is in flight, which might be taken for a part of it: the last one's answer tells.
+    /// Recovers payments that are missing from the journal, as a single payment. This method supports legacy payees, which do not report their channels before
+    /// being paid. The payee must prove, with this peer's own signature, that it spent more than the journal shows as signed. Returns null without such proof,
+    /// or while another request is in flight and could be mistaken for a missing payment. In that case, the status of the last request triggers the recovery.
     /// </summary>
-    /// <param name="standing">The channel, as the payee tells it.</param>
-    /// <param name="requestId">The request that it was asked for.</param>
+    /// <param name="standing">The channel status that the payee reported.</param>
+    /// <param name="requestId">The ID of the request that was queried.</param>
     public ChannelBatch? Recall(ChannelStanding standing, string requestId)
     {
         if (
@@ -120,7 +121,7 @@ internal sealed partial record PayerChannelState
         return standing.SpentMicro > known ? new ChannelBatch([.. MissingPayments("", RecalledMemo, standing.Highest, standing.SpentMicro - known, 0)]) : null;
     }
 
-    /// <summary>Whether another channel has followed this one, so that no payment depends on it.</summary>
+    /// <summary>Returns whether a newer channel has replaced the reported channel, so that no payment depends on it.</summary>
     public bool IsEarlier(ProvenChannel reported) => Used.Exists(used => reported.Standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(used.Terms)));
 
     private EarlierChannel? Find(ByteString channelId) =>
@@ -149,8 +150,8 @@ internal sealed partial record PayerChannelState
 
         if (Terms is null || ChannelIds.ToId(ChannelIds.Of(Terms)) != id)
         {
-            // A channel that is open gives way only to an open one over which this peer has paid, or, when it lies in an escrow, to one on trust that has
-            // followed it and was closed since. One that is being funded or topped up there gives way to none.
+            // An open channel is replaced only by another open channel with a proven payment from this peer. A funded channel can also be replaced by a later
+            // credit channel that has since closed. A channel that is being funded or topped up in the escrow is never replaced.
             if (
                 !IsMissing(channel)
                 || ((IsOpen || standing.SpentMicro > 0) && !IsProven(standing, channel.Terms))
@@ -193,7 +194,7 @@ internal sealed partial record PayerChannelState
         return state;
     }
 
-    /// <summary>Whether a channel is of these two wallets, and such as this peer opens them.</summary>
+    /// <summary>Returns whether a reported channel is between the two specified wallets and has terms that this peer could have proposed.</summary>
     private bool IsBetween(ProvenChannel channel, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> payee) =>
         channel is { Terms: { } terms, Standing: { Known: true } standing }
         && ChannelIds.AreWellFormed(terms)
@@ -208,8 +209,8 @@ internal sealed partial record PayerChannelState
         && standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(terms));
 
     /// <summary>
-    /// Whether a channel that the journal lacks is one of this key. One that is closed counts only by what was paid over it: otherwise a payee could have any
-    /// number journalled.
+    /// Returns whether a channel that is missing from the journal belongs to this channel key. A closed channel requires proof of payment, because a payee
+    /// could otherwise fill the journal with any number of channels.
     /// </summary>
     private bool IsMissing(ProvenChannel channel) =>
         ChannelIds.IsMadeFor(ChannelKey, channel.Terms)
@@ -225,7 +226,10 @@ internal sealed partial record PayerChannelState
         && highest.CumulativeMicro <= Amount.MaxMicroUnits
         && VoucherVerifier.IsSigned(terms, highest);
 
-    /// <summary>What was paid over the channel in use, and given back of that. Both sides count what was given back as far as they know.</summary>
+    /// <summary>
+    /// Returns the events for payments and refunds on the current channel that are missing from the journal. Each side's total includes the refunds that it has
+    /// recorded.
+    /// </summary>
     private IEnumerable<object> MissingPayments(ChannelStanding standing)
     {
         var (theirs, own) = (standing.SpentMicro + standing.CallRefundsMicro, AcceptedMicro + CallRefundsMicro);
@@ -234,8 +238,8 @@ internal sealed partial record PayerChannelState
             return [];
         }
 
-        // The journal has the voucher when its payee had called it refused, had given its price back, or, in an earlier version, metered on after a stream
-        // had broken.
+        // The journal already has the voucher if the payee reported it as rejected, refunded its price, or (in a legacy version) kept metering an interrupted
+        // stream.
         var isKept = standing.SpentMicro > AcceptedMicro && standing.Highest.CumulativeMicro <= SignedMicro;
         return MissingPayments(
             isKept ? $"-kept-{AcceptedMicro + (theirs - own)}" : "",

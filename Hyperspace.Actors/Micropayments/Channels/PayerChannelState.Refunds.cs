@@ -8,13 +8,13 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial record PayerChannelState
 {
     /// <summary>
-    /// What a payee's refund leads to. Null, so that it changes nothing, when it is not of a call that was paid over this channel or one before
-    /// it, is over more than the call cost, or was taken before.
+    /// Validates a payee's refund and returns the event to persist. Returns null if the call was not paid over this or an earlier channel, the refund exceeds
+    /// the call's cost, or the refund was already applied.
     /// </summary>
-    /// <param name="refund">What the record says; it is the payee's and for this peer.</param>
-    /// <param name="record">The record.</param>
-    /// <param name="sessionId">The session that has paid, if any.</param>
-    /// <param name="totalMicro">What the payee has given back over that channel in all; null: it did not say.</param>
+    /// <param name="refund">The parsed refund. The caller has verified that the payee signed it for this peer.</param>
+    /// <param name="record">The signed refund record.</param>
+    /// <param name="sessionId">The session that paid for the call, if any.</param>
+    /// <param name="totalMicro">The total that the payee has refunded on that channel, or null if the payee did not report it.</param>
     public PayerChannelEvents.Refunded? Decide(CallRefund refund, ByteString record, SessionId? sessionId, ulong? totalMicro = null)
     {
         if (
@@ -32,7 +32,7 @@ internal sealed partial record PayerChannelState
                 ? (ChannelIds.Of(terms), Used[failed.Channel].AcceptedMicro, Used[failed.Channel].CallRefundsMicro)
                 : (ChannelIds.Of(terms), AcceptedMicro, CallRefundsMicro);
 
-        // It may be among those that were taken over as one sum.
+        // The refund may already be included in a total that reconciliation recovered.
         var amount = totalMicro is { } total && HasRecalledRefunds ? Math.Min(refund.AmountMicro, total - Math.Min(refunded, total)) : refund.AmountMicro;
         return amount > 0 && amount <= accepted && refund.AmountMicro <= failed.CostMicro && refund.ChannelId.Span.SequenceEqual(id)
             ? new PayerChannelEvents.Refunded(refund.RequestId, amount, record, sessionId, IsEarlier(failed) ? ChannelIds.ToId(id) : null)
@@ -41,31 +41,35 @@ internal sealed partial record PayerChannelState
 
     private bool HasRecalledRefunds => Requests.OldestFirst.Any(r => r.Value.RefundedMicro > 0 && r.Key.StartsWith(RecalledPrefix, StringComparison.Ordinal));
 
-    /// <summary>Whether a request was paid for and nothing was given back yet.</summary>
+    /// <summary>Returns whether a request was paid and has not been refunded.</summary>
     public bool MayBeRefunded(string requestId) => Requests.TryGet(requestId, out var paid) && paid is { Accepted: true, RefundedMicro: 0, CostMicro: > 0 };
 
-    /// <summary>The event by which this side goes on asking whether a call's price is given back; null when it does already, or need not.</summary>
+    /// <summary>
+    /// Returns the event that starts polling for a call's refund, or null if polling has already started, is unnecessary, or is at its limit.
+    /// </summary>
     public PayerChannelEvents.RefundAwaited? Await(string requestId, SessionId? sessionId) =>
         MayBeRefunded(requestId) && !AwaitedRefunds.ContainsKey(requestId) && AwaitedRefunds.Count < ChannelLimits.MaxAwaitedRefunds
             ? new PayerChannelEvents.RefundAwaited(requestId, sessionId)
             : null;
 
-    /// <summary>The event that ends it when the payee says that the call does not run any more, and its refund, if any, was tried.</summary>
+    /// <summary>
+    /// Returns the event that stops polling for a refund when the payee reports that the call is no longer running, or null otherwise. Apply any reported
+    /// refund first.
+    /// </summary>
     public PayerChannelEvents.RefundDenied? Deny(string requestId, ChannelStanding standing) =>
         AwaitedRefunds.ContainsKey(requestId) && !standing.RequestRunning ? new PayerChannelEvents.RefundDenied(requestId) : null;
 
     /// <summary>
-    /// Whether calls may have been given back of which this side has not heard: one that was paid before the restart still runs, or the payee has given
-    /// back more in all.
+    /// Returns whether the payer may have missed refunds: either a call paid before the restart is still running, or the payee reports a higher refund total.
     /// </summary>
     public bool MayHaveMissedRefunds(ChannelStanding standing) =>
         IsInUse(standing) && (standing.RequestRunning || standing.CallRefundsMicro > CallRefundsMicro);
 
-    /// <summary>Whether the payee tells of the channel in use.</summary>
+    /// <summary>Returns whether the payee's status refers to the current channel.</summary>
     public bool IsInUse(ChannelStanding? standing) =>
         standing is { Known: true } && Terms is not null && standing.ChannelId.Span.SequenceEqual(ChannelIds.Of(Terms));
 
-    /// <summary>The terms of the channel that a request was paid over; of the one in use when it is not known.</summary>
+    /// <summary>Returns the terms of the channel that paid for a request, or the current channel's terms if the request is unknown.</summary>
     public ChannelTerms? TermsOf(string requestId) => Requests.TryGet(requestId, out var paid) ? TermsOf(paid) : Terms;
 
     private ChannelTerms? TermsOf(PayerRequest paid) => paid.Channel < Used.Count ? Used[paid.Channel].Terms : Terms;

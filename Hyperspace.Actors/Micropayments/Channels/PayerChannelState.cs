@@ -7,66 +7,67 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The payer's side of one channel. Up to <see cref="Window"/> vouchers are in flight; each signs what is known to be paid,
-/// the prices of those in flight, and its own, so whatever a payee keeps, it never holds more than the highest voucher: at
-/// most the window's prices were not served. Immutable and pure.
+/// The payer's state of one channel. Up to <see cref="Window"/> vouchers can be in flight. Each voucher signs the confirmed amount plus all in-flight prices,
+/// including its own. A payee can claim only the highest voucher, so the payer risks at most one window of unserved requests. This type is immutable and does
+/// no I/O.
 /// </summary>
 internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
 {
-    // One may be a disk that came back older than it was; two are a payee that cannot be trusted.
+    // One contradiction can result from a disk that was rolled back. Two indicate an untrustworthy payee.
     private const int MaxContradictions = 1;
 
-    /// <summary>Vouchers in flight at most; one only once the payee has contradicted itself.</summary>
+    /// <summary>The maximum number of in-flight vouchers. The effective limit drops to one after the payee reports inconsistent amounts.</summary>
     public int Window { get; init; } = 1;
 
-    /// <summary>Who is paid over every channel of this key.</summary>
+    /// <summary>The peer ID of the payee, which is the same for every channel with this key.</summary>
     public string Payee => ChannelKey.PayeePeerId;
 
     public ChannelTerms? Terms { get; init; }
 
     public bool IsOpen { get; init; }
 
-    /// <summary>The deposit lies in the escrow, or is on its way there.</summary>
+    /// <summary>Whether the deposit is in the escrow or is being transferred there.</summary>
     public bool Funded { get; init; }
 
-    /// <summary>What vouchers may come to.</summary>
+    /// <summary>The deposit, which is the maximum cumulative amount of a voucher.</summary>
     public ulong DepositMicro { get; init; }
 
-    /// <summary>The highest voucher.</summary>
+    /// <summary>The cumulative amount of the highest signed voucher.</summary>
     public ulong SignedMicro { get; init; }
 
-    /// <summary>What is known to be paid.</summary>
+    /// <summary>The amount that is confirmed as paid.</summary>
     public ulong AcceptedMicro { get; init; }
 
-    /// <summary>What the payee gave back of failed calls; it is not in <see cref="AcceptedMicro"/> any more.</summary>
+    /// <summary>The total that the payee refunded for failed calls. This amount is excluded from <see cref="AcceptedMicro"/>.</summary>
     public ulong CallRefundsMicro { get; init; }
 
     public long Vouchers { get; init; }
 
-    /// <summary>Vouchers in flight, by request.</summary>
+    /// <summary>The in-flight vouchers, by request ID.</summary>
     public ImmutableDictionary<string, PayerChannelEvents.VoucherIssued> InFlight { get; init; } =
         ImmutableDictionary.Create<string, PayerChannelEvents.VoucherIssued>(StringComparer.Ordinal);
 
-    /// <summary>The sum of their prices.</summary>
+    /// <summary>The total price of all in-flight vouchers.</summary>
     public ulong InFlightMicro { get; init; }
 
     public RecentRequests<PayerRequest> Requests { get; init; } = new();
 
-    /// <summary>Paid calls of which the payee has not said yet whether it gives their price back, each with the session that has paid.</summary>
+    /// <summary>The paid calls for which the payee has not yet granted or denied a refund, each with the session that paid.</summary>
     public ImmutableDictionary<string, SessionId?> AwaitedRefunds { get; init; } = ImmutableDictionary.Create<string, SessionId?>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The calls that sessions have paid last, oldest first: after a crash nobody else knows that one of them was still running, and may be given back.
+    /// The calls that sessions paid most recently, oldest first. After a crash, this list is the only record of calls that may have been running and may be
+    /// refunded.
     /// </summary>
     public ImmutableArray<PayerChannelEvents.RefundAwaited> LastPaid { get; init; } = [];
 
-    /// <summary>The channels before this one, oldest first.</summary>
+    /// <summary>The earlier channels with this key, oldest first.</summary>
     public ImmutableList<EarlierChannel> Used { get; init; } = [];
 
-    /// <summary>How often the payee turned out to hold what it had called refused.</summary>
+    /// <summary>The number of times that the payee kept a voucher that it had reported as rejected.</summary>
     public int Contradictions { get; init; }
 
-    /// <summary>The deposit is being raised to this; 0: it is not.</summary>
+    /// <summary>The target deposit of the top-up in progress, or 0 if there is none.</summary>
     public ulong ToppingUpMicro { get; init; }
 
     public bool IsClosing { get; init; }
@@ -145,7 +146,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                     Used = Used.SetItem(at, Used[at] with { IsClosed = true, SettledMicro = e.SettledMicro }),
                 },
             ChannelBatch batch => batch.Events.Aggregate(this, (state, e) => state.Apply(e)),
-            _ => throw new ArgumentException($"{happened.GetType().Name} cannot happen to a payer's channel now.", nameof(happened)),
+            _ => throw new ArgumentException($"Unexpected event {happened.GetType().Name} for the current state of a payer channel.", nameof(happened)),
         };
 
     public PayerChannelView View() =>
@@ -168,7 +169,9 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             CallRefunds = Micro(CallRefundsMicro),
         };
 
-    /// <summary>All channels of this key, the one in use last; that one is left out when it was closed and none followed.</summary>
+    /// <summary>
+    /// Returns all channels with this key, oldest first. The last entry is the current channel, unless that channel was closed and not replaced.
+    /// </summary>
     public PayerChannelHistory History() =>
         new([
             .. Used.Select(
@@ -201,7 +204,9 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
     private static ulong CostOf(PayerChannelEvents.Resolved resolved, PayerChannelEvents.VoucherIssued flying) =>
         resolved.CostMicro > 0 ? Math.Min(resolved.CostMicro, flying.PriceMicro) : flying.PriceMicro;
 
-    /// <summary>Whether another channel has taken the place of that one, which is not closed. While the other one is only proposed, it stays in use.</summary>
+    /// <summary>
+    /// Returns whether the earlier channel at an index was replaced without being closed. A channel stays current while its successor is only proposed.
+    /// </summary>
     private bool IsReplaced(int at) => !Used[at].IsClosed && !(at == Used.Count - 1 && Terms is not null && !IsOpen);
 
     private ImmutableArray<PayerChannelEvents.RefundAwaited> WithLast(PayerChannelEvents.RefundAwaited paid) =>

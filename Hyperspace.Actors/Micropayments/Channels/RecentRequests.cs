@@ -4,37 +4,39 @@ using System.Diagnostics.CodeAnalysis;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The last <see cref="Capacity"/> requests of a channel by id, the oldest forgotten first. Forgetting is safe: cumulative
-/// amounts only go up, so a forgotten voucher is stale. Immutable.
+/// An immutable map of a channel's last <see cref="Capacity"/> requests by ID, which evicts the oldest request first. Eviction is safe because cumulative
+/// amounts only increase, so the voucher of an evicted request is stale.
 /// </summary>
 internal sealed record RecentRequests<T>
 {
-    /// <summary>How many are remembered.</summary>
+    /// <summary>The maximum number of tracked requests.</summary>
     public const int Capacity = 10_000;
 
     private ImmutableDictionary<string, T> ById { get; init; } = ImmutableDictionary.Create<string, T>(StringComparer.Ordinal);
 
     private ImmutableQueue<string> Order { get; init; } = [];
 
-    /// <summary>Those that are not forgotten when they are the oldest.</summary>
+    /// <summary>The IDs of requests that are requeued instead of evicted when they become the oldest.</summary>
     private ImmutableHashSet<string> Spared { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>True once a request was forgotten.</summary>
+    /// <summary>Whether any request has been evicted.</summary>
     public bool Forgot { get; init; }
 
-    /// <summary>How many are remembered now.</summary>
+    /// <summary>The number of tracked requests.</summary>
     public int Count => ById.Count;
 
-    /// <summary>All, oldest first.</summary>
+    /// <summary>All tracked requests, oldest first.</summary>
     public IEnumerable<KeyValuePair<string, T>> OldestFirst => Order.Select(id => KeyValuePair.Create(id, ById[id]));
 
-    /// <summary>Finds a request.</summary>
+    /// <summary>Gets the request with the specified ID, if it is tracked.</summary>
     public bool TryGet(string id, [MaybeNullWhen(false)] out T request) => ById.TryGetValue(id, out request);
 
-    /// <summary>With this request, new or changed; a changed one keeps its place.</summary>
-    /// <param name="id">Its id.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="goesOn">Whether it may change again, as a stream that is metered: such a change keeps it from being forgotten next.</param>
+    /// <summary>Returns a copy with the request added or updated. An updated request keeps its position.</summary>
+    /// <param name="id">The request ID.</param>
+    /// <param name="request">The request to store.</param>
+    /// <param name="goesOn">
+    /// Whether the request can be updated again, like a metered stream. If true, an update exempts the request from its next eviction.
+    /// </param>
     public RecentRequests<T> With(string id, T request, bool goesOn = false)
     {
         if (ById.ContainsKey(id))
@@ -46,7 +48,7 @@ internal sealed record RecentRequests<T>
         return kept with { ById = kept.ById.Add(id, request), Order = kept.Order.Enqueue(id) };
     }
 
-    /// <summary>One that is spared takes the newest place instead, once for each time that it was taken up.</summary>
+    /// <summary>Evicts the oldest request. A request with an exemption uses it up and moves to the end of the queue instead.</summary>
     private RecentRequests<T> WithoutOldest()
     {
         var (order, spared) = (Order.Dequeue(out var oldest), Spared);

@@ -12,13 +12,13 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// A payment by hand out of a session's budget: reserved before anything is signed, then committed or released. While nobody knows whether the
-/// payee took it, it stays reserved, and the session asks the channel. The request id is the operation's idempotency key in the session.
+/// Makes a manual payment from a session's budget. The amount is reserved before anything is signed, and is then committed or released. While the outcome is
+/// unknown, the amount stays reserved and the session polls the channel. The request ID is the operation's idempotency key in the session.
 /// </summary>
-/// <param name="send">What is to be paid, with a session.</param>
-/// <param name="registry">Where the sessions are.</param>
-/// <param name="time">The clock.</param>
-/// <param name="pay">Pays over the channel under a request id. Any refusal but PAYMENT_PENDING says that nothing is paid.</param>
+/// <param name="send">The payment command, which must specify a session.</param>
+/// <param name="registry">The registry that resolves the session region.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="pay">A function that pays over the channel with a request ID. Any refusal other than PAYMENT_PENDING means that nothing was paid.</param>
 internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyActorRegistry registry, TimeProvider time, Func<string, Task<object>> pay)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -27,10 +27,10 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
     private readonly string _operation = StepKinds.Payment + ":" + send.ChannelKey.PayeePeerId;
     private readonly string _input = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{send.Amount}\n{send.Memo}")));
 
-    /// <summary>Answers as <see cref="PayerChannelCommands.Send"/> does.</summary>
+    /// <summary>Runs the payment and returns the reply for <see cref="PayerChannelCommands.Send"/>.</summary>
     public async Task<object> RunAsync()
     {
-        // The reservation is also the channel's request, so that either can be found by the other.
+        // The reservation ID is also the channel's request ID, so each can be looked up from the other.
         for (var requestId = send.RequestId; ; requestId = Guid.CreateVersion7().ToString("N"))
         {
             switch (await AskAsync(new SessionCommands.Recall(_session, send.RequestId, _operation, _input)).ConfigureAwait(false))
@@ -50,11 +50,12 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
                 case Reserved:
                     return await PayAsync(requestId).ConfigureAwait(false);
                 case Refusal { Code: ErrorCodes.Conflict }:
-                    // An earlier try was refused and has used up the id, or another one of now is a moment ahead: then it is waited for.
+                    // Either a rejected earlier attempt used this ID, or a concurrent attempt is slightly ahead. The next iteration waits for a concurrent
+                    // attempt.
                     continue;
                 case Refusal { Code: ErrorCodes.PaymentPending } late:
-                    // Should it be reserved yet, nobody pays it.
-                    await ReleaseAsync(requestId, "The session did not answer in time.").ConfigureAwait(false);
+                    // The reservation may still succeed, but no payment would follow, so release it.
+                    await ReleaseAsync(requestId, "The request to the session timed out.").ConfigureAwait(false);
                     return late;
                 case var refusal:
                     return refusal;
@@ -71,7 +72,7 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
                 await AskAsync(new SessionCommands.Commit(_session, requestId, paid.Cost, Step(paid.Cost, error: null))).ConfigureAwait(false);
                 break;
             case PaymentStatus { Outcome: PaymentOutcome.Refused }:
-                await ReleaseAsync(requestId, "The payee did not take the payment.").ConfigureAwait(false);
+                await ReleaseAsync(requestId, "The payee rejected the payment.").ConfigureAwait(false);
                 break;
             case Refusal { Code: not ErrorCodes.PaymentPending } refusal:
                 await ReleaseAsync(requestId, $"{refusal.Code}: {refusal.Message}").ConfigureAwait(false);
@@ -91,7 +92,7 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
     {
         if (!registry.TryGet<ActorKeys.Sessions>(out var sessions))
         {
-            return new Refusal(ErrorCodes.Internal, "This peer keeps no sessions.");
+            return new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer.");
         }
 
         try
@@ -102,7 +103,7 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
         {
             return new Refusal(
                 ErrorCodes.PaymentPending,
-                "The session does not know yet what became of the payment. Repeat it with the same request id: it is not paid twice."
+                "The outcome of the payment is not known yet. Retry with the same request ID, which will not pay twice."
             );
         }
     }

@@ -9,30 +9,30 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The EIP-712 domain of a channel's vouchers: <c>{name, version "1", chainId, verifyingContract}</c> with the struct
-/// <c>Voucher(bytes32 channelId,uint128 cumulativeAmount)</c> (draft-evm-session).
+/// The EIP-712 domain of a channel's vouchers, <c>{name, version "1", chainId, verifyingContract}</c>, used with the struct <c>Voucher(bytes32
+/// channelId,uint128 cumulativeAmount)</c> (draft-evm-session).
 /// </summary>
-/// <param name="name">Which wire: <see cref="Native"/> or <see cref="TempoStream"/>.</param>
-/// <param name="chainId">EIP-155 id.</param>
-/// <param name="escrow">The contract that holds the deposit: 20 bytes.</param>
+/// <param name="name">The domain name: <see cref="Native"/> or <see cref="TempoStream"/>.</param>
+/// <param name="chainId">The EIP-155 chain ID.</param>
+/// <param name="escrow">The 20-byte address of the escrow contract that holds the deposit.</param>
 internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byte> escrow)
 {
-    /// <summary>Name of the EVM session draft's domain.</summary>
+    /// <summary>The domain name that the EVM session draft defines.</summary>
     public const string Native = "EVM Payment Channel";
 
-    /// <summary>Name of the domain of mppx's <c>sessionLegacy</c>.</summary>
+    /// <summary>The domain name that mppx's <c>sessionLegacy</c> uses.</summary>
     public const string TempoStream = "Tempo Stream Channel";
 
     private const int Word = 32;
 
-    // Payers choose their escrow, so only so many are kept.
+    // Payers choose the escrow address, so the cache must be bounded.
     private const int MaxKept = 256;
     private static readonly byte[] TypeHash = Keccak256.Hash("Voucher(bytes32 channelId,uint128 cumulativeAmount)"u8);
     private static readonly ConcurrentDictionary<Key, VoucherDomain> Kept = new();
 
     private readonly byte[] _separator = new TypedDataDomain(name, "1", chainId, escrow.ToArray()).Separator();
 
-    /// <summary>The domain of a channel.</summary>
+    /// <summary>Returns the voucher domain for a channel's terms.</summary>
     public static VoucherDomain Of(ChannelTerms terms)
     {
         var name = NameOf((ChannelDomain)terms.Domain);
@@ -52,7 +52,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         return domain;
     }
 
-    /// <summary>The 32-byte digest that the payer signs over the cumulative amount in token units.</summary>
+    /// <summary>Computes the 32-byte digest that the payer signs for a cumulative amount in token units.</summary>
     public byte[] Digest(ReadOnlySpan<byte> channelId, UInt128 cumulative)
     {
         var digest = new byte[Keccak256.Size];
@@ -60,7 +60,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         return digest;
     }
 
-    /// <summary>As <see cref="Digest"/>, into 32 bytes of the caller's.</summary>
+    /// <summary>Computes a voucher digest like <see cref="Digest"/> and writes it to a 32-byte buffer.</summary>
     public void WriteDigest(ReadOnlySpan<byte> channelId, UInt128 cumulative, Span<byte> digest)
     {
         Span<byte> encoded = stackalloc byte[3 * Word];
@@ -76,7 +76,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         {
             ChannelDomain.Native => Native,
             ChannelDomain.Legacy => TempoStream,
-            _ => throw new ArgumentOutOfRangeException(nameof(domain), domain, "A channel's domain is native or legacy."),
+            _ => throw new ArgumentOutOfRangeException(nameof(domain), domain, "Invalid channel domain: expected native or legacy."),
         };
 
     private readonly record struct Key(string Name, ulong ChainId, UInt128 EscrowHigh, uint EscrowLow);
@@ -85,10 +85,10 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
 /// <summary>Signs vouchers with this peer's wallet.</summary>
 internal sealed class VoucherSigner(IWallet wallet)
 {
-    /// <summary>The 20-byte address that signs.</summary>
+    /// <summary>The signer's 20-byte address.</summary>
     public ReadOnlyMemory<byte> Address => wallet.Address;
 
-    /// <summary>The voucher of the channel on these terms, over everything that was paid in it so far.</summary>
+    /// <summary>Signs a voucher for the cumulative amount paid over the channel with the specified terms.</summary>
     public Voucher Sign(ChannelTerms terms, ulong cumulativeMicro)
     {
         Span<byte> id = stackalloc byte[ChannelIds.Size];
@@ -104,21 +104,21 @@ internal sealed class VoucherSigner(IWallet wallet)
     }
 }
 
-/// <summary>Checks the vouchers of one channel locally: who signed is recovered from the signature, no one is asked.</summary>
-/// <param name="channelId">32 bytes.</param>
+/// <summary>Verifies the vouchers of one channel by recovering the signer from the signature. Verification needs no network access.</summary>
+/// <param name="channelId">The 32-byte channel ID.</param>
 /// <param name="terms">The channel's terms.</param>
-/// <param name="library">Recovers; the one in use unless given.</param>
+/// <param name="library">The secp256k1 implementation, or null to use the default.</param>
 internal sealed class VoucherVerifier(ReadOnlyMemory<byte> channelId, ChannelTerms terms, ISecp256k1? library = null)
 {
     private readonly VoucherDomain _domain = VoucherDomain.Of(terms);
     private readonly byte[] _signer = ChannelIds.SignerOf(terms).ToArray();
     private readonly ISecp256k1 _library = library ?? Secp256k1.Library;
 
-    /// <summary>True when the voucher is of the channel on these terms and its authorized signer signed it.</summary>
+    /// <summary>Returns whether a voucher belongs to the channel with the specified terms and is signed by its authorized signer.</summary>
     public static bool IsSigned(ChannelTerms terms, Voucher voucher, ISecp256k1? library = null) =>
         new VoucherVerifier(ChannelIds.Of(terms), terms, library).IsSigned(voucher);
 
-    /// <summary>True when the voucher is of this channel and its authorized signer signed it.</summary>
+    /// <summary>Returns whether a voucher belongs to this channel and is signed by its authorized signer.</summary>
     public bool IsSigned(Voucher voucher)
     {
         if (!voucher.ChannelId.Span.SequenceEqual(channelId.Span))

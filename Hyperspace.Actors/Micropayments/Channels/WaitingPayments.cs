@@ -4,7 +4,9 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Payments that wait for the vouchers in flight, first come first served, at most <see cref="ChannelLimits.MaxWaiting"/>.</summary>
+/// <summary>
+/// A FIFO queue of payments that are waiting for in-flight vouchers. The queue holds at most <see cref="ChannelLimits.MaxWaiting"/> payments.
+/// </summary>
 internal sealed class WaitingPayments(TimeProvider time, TimeSpan maxWait)
 {
     private readonly LinkedList<(PayerChannelCommands.Pay Pay, IActorRef Sender, long Since)> _payments = new();
@@ -13,7 +15,7 @@ internal sealed class WaitingPayments(TimeProvider time, TimeSpan maxWait)
 
     public bool TryAdd(PayerChannelCommands.Pay pay, IActorRef sender)
     {
-        // Who waits for the answer tells it again when a process that might have had it is gone.
+        // Ignore duplicates: a caller resends its payment when a process that may have received it has stopped.
         if (!sender.IsNobody() && _payments.Any(waiting => waiting.Pay.RequestId == pay.RequestId && waiting.Sender.Equals(sender)))
         {
             return true;
@@ -45,7 +47,7 @@ internal sealed class WaitingPayments(TimeProvider time, TimeSpan maxWait)
         return true;
     }
 
-    /// <summary>Takes those out that have waited longer than the limit.</summary>
+    /// <summary>Removes and returns the payments that have exceeded the maximum wait time.</summary>
     public IReadOnlyList<(PayerChannelCommands.Pay Pay, IActorRef Sender)> TakeOverdue()
     {
         var overdue = new List<(PayerChannelCommands.Pay, IActorRef)>();
@@ -58,7 +60,7 @@ internal sealed class WaitingPayments(TimeProvider time, TimeSpan maxWait)
         return overdue;
     }
 
-    /// <summary>Takes those of one request out and returns who asked.</summary>
+    /// <summary>Removes all queued payments for a request and returns their senders.</summary>
     public IReadOnlyList<IActorRef> Withdraw(string requestId)
     {
         var senders = new List<IActorRef>();

@@ -8,8 +8,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// What the ledger remembers of an entity of the payments journal to tell what its next event means. Immutable; stored as JSON in
-/// the ledger's own file, which is made anew when its shape changes.
+/// The state that the ledger keeps for an entity of the payments journal in order to interpret the entity's next event. A book is immutable and is stored as
+/// JSON in the ledger file, which is rebuilt when the schema changes.
 /// </summary>
 [JsonDerivedType(typeof(PayeeBook), "payee")]
 [JsonDerivedType(typeof(PayerBook), "payer")]
@@ -29,10 +29,10 @@ internal abstract record Book
         },
     };
 
-    /// <summary>The book of a JSON text.</summary>
+    /// <summary>Deserializes a book from JSON.</summary>
     public static Book? Parse(string json) => JsonSerializer.Deserialize<Book>(json, Json);
 
-    /// <summary>The JSON text; ids and currencies are strings in it.</summary>
+    /// <summary>Serializes the book to JSON, with IDs and currencies as strings.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json);
 
     private sealed class TextConverter<T>(Func<T, string> textOf, Func<string, T> parse) : JsonConverter<T>
@@ -43,12 +43,12 @@ internal abstract record Book
     }
 }
 
-/// <summary>A channel that pays this peer. Amounts are micro-units.</summary>
-/// <param name="ChannelId">The channel.</param>
-/// <param name="Payer">Who pays.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="ChainId">EIP-155 id of its terms.</param>
-/// <param name="Token">The token of its terms, 20 bytes in hex.</param>
+/// <summary>The ledger's state for an incoming channel. Amounts are in micro-units.</summary>
+/// <param name="ChannelId">The channel ID.</param>
+/// <param name="Payer">The payer's ID.</param>
+/// <param name="Currency">The channel's currency.</param>
+/// <param name="ChainId">The EIP-155 chain ID from the channel's terms.</param>
+/// <param name="Token">The 20-byte token address from the channel's terms, in hex.</param>
 internal sealed record PayeeBook(ChannelId ChannelId, PayerId Payer, Currency Currency, ulong ChainId, string Token) : Book
 {
     public ulong AcceptedMicro { get; init; }
@@ -57,24 +57,24 @@ internal sealed record PayeeBook(ChannelId ChannelId, PayerId Payer, Currency Cu
 
     public long Vouchers { get; init; }
 
-    /// <summary>What the escrow has paid out, once it holds the deposit; on trust, what the closing said.</summary>
+    /// <summary>The amount that the escrow has paid out or, for a credit channel, the amount settled at close.</summary>
     public ulong SettledMicro { get; init; }
 
-    /// <summary>The escrow holds the deposit.</summary>
+    /// <summary>Whether an escrow holds the deposit.</summary>
     public bool OnChain { get; init; }
 }
 
-/// <summary>A voucher on its way.</summary>
+/// <summary>The ledger's record of a voucher that was issued and is not yet resolved.</summary>
 internal sealed record VoucherInFlight(string RequestId, ulong PriceMicro, SessionId? SessionId, string? Memo);
 
-/// <summary>A channel that this peer pays over. Amounts are micro-units.</summary>
-/// <param name="ChannelId">The channel.</param>
-/// <param name="Payee">Its peer id.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="ChainId">EIP-155 id of its terms.</param>
-/// <param name="Token">The token of its terms, 20 bytes in hex.</param>
-/// <param name="Escrow">The escrow of its terms, 20 bytes in hex.</param>
-/// <param name="Funded">The deposit lies in the escrow.</param>
+/// <summary>The ledger's state for an outgoing channel. Amounts are in micro-units.</summary>
+/// <param name="ChannelId">The channel ID.</param>
+/// <param name="Payee">The payee's peer ID.</param>
+/// <param name="Currency">The channel's currency.</param>
+/// <param name="ChainId">The EIP-155 chain ID from the channel's terms.</param>
+/// <param name="Token">The 20-byte token address from the channel's terms, in hex.</param>
+/// <param name="Escrow">The 20-byte escrow address from the channel's terms, in hex.</param>
+/// <param name="Funded">Whether an escrow holds the deposit.</param>
 internal sealed record PayerBook(ChannelId ChannelId, string Payee, Currency Currency, ulong ChainId, string Token, string Escrow, bool Funded) : Book
 {
     public bool IsOpen { get; init; }
@@ -85,42 +85,42 @@ internal sealed record PayerBook(ChannelId ChannelId, string Payee, Currency Cur
 
     public ulong SignedMicro { get; init; }
 
-    /// <summary>What is known to be owed for good.</summary>
+    /// <summary>The amount that is confirmed as owed to the payee.</summary>
     public ulong AcceptedMicro { get; init; }
 
-    /// <summary>What requests that were paid have cost.</summary>
+    /// <summary>The total cost of the paid requests.</summary>
     public ulong SpentMicro { get; init; }
 
     public ulong SettledMicro { get; init; }
 
     public long Vouchers { get; init; }
 
-    /// <summary>In the order in which they were issued.</summary>
+    /// <summary>The in-flight vouchers, in the order in which they were issued.</summary>
     public ImmutableList<VoucherInFlight> Flying { get; init; } = [];
 
-    /// <summary>The channel whose place this one takes once it is open.</summary>
+    /// <summary>The previous channel, which this channel replaces when it opens.</summary>
     public PayerBook? Before { get; init; }
 }
 
-/// <summary>A transaction that this peer wants and that is not final yet.</summary>
-/// <param name="ChainId">EIP-155 id.</param>
+/// <summary>The ledger's state for a transaction that this peer submitted and that is not final yet.</summary>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
 internal sealed record IntentBook(ulong ChainId) : Book;
 
-/// <summary>An authorization that counts and is not on chain yet.</summary>
-/// <param name="Payer">As <c>eip155:{chainId}:{0x…}</c>.</param>
-/// <param name="ChainId">EIP-155 id.</param>
-/// <param name="Token">The token, 20 bytes in hex.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="Micro">Amount, in micro-units.</param>
-/// <param name="Tool">What it pays for; null: not known.</param>
+/// <summary>The ledger's state for an accepted authorization that is not yet settled on chain.</summary>
+/// <param name="Payer">The payer's ID, in the form <c>eip155:{chainId}:{0x…}</c>.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Token">The 20-byte token address, in hex.</param>
+/// <param name="Currency">The currency of the payment.</param>
+/// <param name="Micro">The amount, in micro-units.</param>
+/// <param name="Tool">The tool that was paid for, or null if unknown.</param>
 internal sealed record ChargeBook(PayerId Payer, ulong ChainId, string Token, Currency Currency, ulong Micro, string? Tool = null) : Book;
 
-/// <summary>An authorization that this peer signed for an HTTP server and whose end is not known.</summary>
-/// <param name="Payee">As <c>eip155:{chainId}:{0x…}</c>.</param>
-/// <param name="ChainId">EIP-155 id.</param>
-/// <param name="Token">The token, 20 bytes in hex.</param>
-/// <param name="Currency">The currency.</param>
-/// <param name="Micro">Amount, in micro-units.</param>
-/// <param name="SessionId">The session that pays; empty: none.</param>
-/// <param name="Resource">What is paid for.</param>
+/// <summary>The ledger's state for an unresolved authorization that this peer signed for an HTTP server.</summary>
+/// <param name="Payee">The payee's ID, in the form <c>eip155:{chainId}:{0x…}</c>.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Token">The 20-byte token address, in hex.</param>
+/// <param name="Currency">The currency of the payment.</param>
+/// <param name="Micro">The amount, in micro-units.</param>
+/// <param name="SessionId">The session that pays, or an empty ID if there is none.</param>
+/// <param name="Resource">The resource that is paid for.</param>
 internal sealed record FetchBook(string Payee, ulong ChainId, string Token, Currency Currency, ulong Micro, SessionId SessionId, string Resource) : Book;

@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Entries of authorizations (EIP-3009) that pay this peer over HTTP. One that counts is owed by its address and earned; on
-/// chain it is in the wallet; one that cannot be settled stays owed; one whose tool failed is as if it had not been.
+/// Creates ledger entries for EIP-3009 authorizations that pay this peer over HTTP. An accepted authorization is income and a receivable from the payer's
+/// address. Settlement moves the amount to the wallet, and a failed settlement leaves the receivable open. If the tool fails, the entry is reversed.
 /// </summary>
 internal static class ChargePostings
 {
-    /// <summary>The payment that an event is about; null when it is about none.</summary>
+    /// <summary>Returns the ID of the payment that an event refers to, or null if the event is not a charge event.</summary>
     public static string? PaymentOf(object happened) =>
         happened switch
         {
@@ -23,7 +23,9 @@ internal static class ChargePostings
             _ => null,
         };
 
-    /// <summary>The posting of an event; null when the event does not follow. A payment may be marked as served after its book was closed.</summary>
+    /// <summary>
+    /// Returns the posting for an event, or null if the event is inconsistent with the book. A payment can be marked as served after its book is closed.
+    /// </summary>
     public static Posting? Of(ChargeBook? book, object happened) =>
         (book, happened) switch
         {

@@ -2,56 +2,56 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>What moves money on a line. The numbers are stored.</summary>
+/// <summary>The type of transaction that an entry line records. The numeric values are persisted.</summary>
 internal enum LineKind
 {
-    /// <summary>Vouchers came in, or were given back, over a channel that pays this peer.</summary>
+    /// <summary>A voucher payment or refund on an incoming channel.</summary>
     Earned = 1,
 
-    /// <summary>A voucher went out, or came back, over a channel that this peer pays over.</summary>
+    /// <summary>A voucher payment or reversal on an outgoing channel.</summary>
     Paid = 2,
 
-    /// <summary>What was paid went to a request.</summary>
+    /// <summary>The allocation of a paid amount to a request.</summary>
     Spent = 3,
 
-    /// <summary>An authorization (EIP-3009) was taken or given for one request.</summary>
+    /// <summary>An EIP-3009 authorization that was accepted or issued for one request.</summary>
     Charged = 4,
 
-    /// <summary>A debt was paid on a chain.</summary>
+    /// <summary>The settlement of a debt, either on chain, by card, or through a recorded external payment.</summary>
     Settled = 5,
 
-    /// <summary>Money went into an escrow, or came back out of it.</summary>
+    /// <summary>A deposit into or refund from an escrow.</summary>
     Funded = 6,
 
-    /// <summary>A transaction's fee.</summary>
+    /// <summary>A transaction fee.</summary>
     Fee = 7,
 }
 
-/// <summary>A line of an entry: debit (+) or credit (−) of an account, in micro-units (wei for <see cref="Entry.Wei"/>).</summary>
+/// <summary>One line of a ledger entry: a debit (+) or credit (−) to an account, in micro-units (or in wei for <see cref="Entry.Wei"/>).</summary>
 internal readonly record struct EntryLine(LineKind Kind, Account Account, Currency Currency, Int128 Amount);
 
-/// <summary>A balanced entry: its lines sum to zero in each currency, or it does not come to be. No line is zero.</summary>
+/// <summary>A balanced ledger entry. Every line is nonzero, and the lines sum to zero in each currency.</summary>
 internal sealed class Entry
 {
-    /// <summary>Most lines of one entry.</summary>
+    /// <summary>The maximum number of lines in an entry.</summary>
     public const int MaxLines = 16;
 
-    /// <summary>Longest memo, in characters; longer ones are cut.</summary>
+    /// <summary>The maximum length of a memo, in characters. Longer memos are truncated.</summary>
     public const int MaxMemo = 256;
 
     private Entry(string memo, IReadOnlyList<EntryLine> lines) => (Memo, Lines) = (memo, lines);
 
-    /// <summary>The currency of fees: one unit is one wei, which has no micro-units.</summary>
+    /// <summary>The currency of transaction fees. One unit is one wei, and there are no micro-units.</summary>
     public static Currency Wei { get; } = Currency.Parse("WEI");
 
-    /// <summary>What for.</summary>
+    /// <summary>The description of the entry.</summary>
     public string Memo { get; }
 
-    /// <summary>None of zero; they sum to zero in each currency.</summary>
+    /// <summary>The entry's lines, which are nonzero and sum to zero in each currency.</summary>
     public IReadOnlyList<EntryLine> Lines { get; }
 
-    /// <summary>The entry of these lines, in this order; null when all of them are zero.</summary>
-    /// <exception cref="InvalidOperationException">They do not balance, or are too many.</exception>
+    /// <summary>Creates an entry from the nonzero lines, preserving their order. Returns null if all lines are zero.</summary>
+    /// <exception cref="InvalidOperationException">The lines do not balance, or there are too many lines.</exception>
     public static Entry? Of(string memo, params IReadOnlyList<EntryLine> lines)
     {
         var kept = lines.Where(line => line.Amount != 0).ToList();
@@ -63,13 +63,13 @@ internal sealed class Entry
 
         if (kept.Count > MaxLines || sums.Values.Any(sum => sum != 0))
         {
-            throw new InvalidOperationException($"An entry has at most {MaxLines} lines, which sum to zero in each currency: {string.Join("; ", kept)}.");
+            throw new InvalidOperationException($"An entry must have at most {MaxLines} lines that sum to zero in each currency: {string.Join("; ", kept)}.");
         }
 
         return kept.Count == 0 ? null : new Entry(memo.Length <= MaxMemo ? memo : memo[..MaxMemo], kept);
     }
 
-    /// <summary>Two lines: the debit of one account is the credit of the other. A negative amount goes the other way.</summary>
+    /// <summary>Returns two lines that debit one account and credit another. A negative amount reverses the direction.</summary>
     public static IReadOnlyList<EntryLine> Move(LineKind kind, Currency currency, Int128 amount, Account debit, Account credit) =>
         [new(kind, debit, currency, amount), new(kind, credit, currency, -amount)];
 }

@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Entries of authorizations that this peer pays HTTP servers with: EIP-3009, or tokens of Stripe. From the moment one may leave it is owed and its
-/// session's; paid, it is gone from the wallet or taken from the card; unused at its end, it is as if it had not been.
+/// Creates ledger entries for this peer's payments to HTTP servers, by EIP-3009 authorization or Stripe token. As soon as an authorization can be sent, it is a
+/// liability and an expense of its session. A completed payment credits the wallet or card account. If the authorization expires unused, the entry is reversed.
 /// </summary>
 internal static class FetchPostings
 {
-    /// <summary>An authorization that may leave; null when it cannot be one.</summary>
+    /// <summary>Returns the posting for a new authorization, or null if its currency or payee is invalid.</summary>
     public static Posting? Of(FetchEvents.Authorized e)
     {
         if (!Currency.TryParse(e.Currency, out var currency) || e.Payee.Length == 0)
@@ -30,7 +30,7 @@ internal static class FetchPostings
         return new Posting(book, Entry.Of(e.Resource, Entry.Move(LineKind.Charged, currency.Value, e.Micro, SpentBy(book), Account.Peer(book.Payee))));
     }
 
-    /// <summary>What became of an authorization; null when that cannot be.</summary>
+    /// <summary>Returns the posting for a later event of an authorization, or null if the event is unexpected.</summary>
     public static Posting? Of(FetchBook book, object happened) =>
         happened switch
         {

@@ -3,10 +3,10 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>What was earned each day (UTC), by tool and buyer: a few rows a day, however many calls there are.</summary>
+/// <summary>Aggregates income by UTC day, tool and buyer, so the number of rows does not grow with the number of calls.</summary>
 internal sealed class IncomeTable(LedgerFile file)
 {
-    /// <summary>Its definition.</summary>
+    /// <summary>The SQL definition of the income table.</summary>
     public const string Schema = """
         CREATE TABLE income (
           day INTEGER NOT NULL, tool TEXT NOT NULL, buyer TEXT NOT NULL, currency TEXT NOT NULL, calls INTEGER NOT NULL, micro INTEGER NOT NULL,
@@ -15,7 +15,7 @@ internal sealed class IncomeTable(LedgerFile file)
 
     private const long DaySeconds = 86_400;
 
-    /// <summary>Adds what an entry earns, or gives back.</summary>
+    /// <summary>Adds an entry's income or refund to the daily totals.</summary>
     public void Add(DateTimeOffset time, Posting posting, Entry entry)
     {
         foreach (var line in entry.Lines.Where(line => line.Account == Account.Income))
@@ -36,10 +36,10 @@ internal sealed class IncomeTable(LedgerFile file)
         }
     }
 
-    /// <summary>Sums of it.</summary>
-    /// <param name="by">By what.</param>
-    /// <param name="since">Only from this day on; null: all.</param>
-    /// <param name="limit">Most sums.</param>
+    /// <summary>Returns the income totals, grouped by tool, buyer or day.</summary>
+    /// <param name="by">The field to group by.</param>
+    /// <param name="since">The first day to include, or null to include all days.</param>
+    /// <param name="limit">The maximum number of totals to return.</param>
     public LedgerIncome Sum(IncomeBy by, DateTimeOffset? since, int limit)
     {
         var (column, order) = by switch

@@ -6,10 +6,10 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>Audits, one at a time, beside the ledger's work.</summary>
+/// <summary>Runs audits in the background, one at a time.</summary>
 internal sealed partial class LedgerActor
 {
-    // Each of thousands of channels may have to be recovered first.
+    // Thousands of channels may have to be recovered before they can reply.
     private static readonly TimeSpan ChannelsTimeout = TimeSpan.FromMinutes(2);
     private bool _auditing;
 
@@ -17,7 +17,7 @@ internal sealed partial class LedgerActor
     {
         if (_auditing)
         {
-            return new Refusal(ErrorCodes.RateLimited, "An audit is under way. Ask again when it has ended.");
+            return new Refusal(ErrorCodes.RateLimited, "An audit is already running. Try again when it has finished.");
         }
 
         _auditing = true;
@@ -32,7 +32,7 @@ internal sealed partial class LedgerActor
                     audit,
                     replyTo,
                     before,
-                    new Refusal(ErrorCodes.Timeout, $"The channels did not answer: {e.Message} Ask again.")
+                    new Refusal(ErrorCodes.Timeout, $"The channels did not respond: {e.Message} Try again.")
                 )
             );
         return null;
@@ -49,7 +49,7 @@ internal sealed partial class LedgerActor
 
         try
         {
-            // What a channel has said must be in the ledger that it is compared with; it caught up a moment ago.
+            // The ledger must include every event that the channels' replies reflect. The projection was current a moment ago, so this loop is short.
             _ledger ??= Open();
             while (_ledger.Projection.Step() == LedgerProjection.PageSize) { }
         }

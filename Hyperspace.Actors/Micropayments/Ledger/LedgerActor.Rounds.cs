@@ -9,18 +9,17 @@ using Hyperspace.Contracts.Transport;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>Rounds of settlements: closed, journalled, published, and heard from others.</summary>
+/// <summary>Closes, persists and publishes settlement rounds, and stores the settlements that other peers publish.</summary>
 internal sealed partial class LedgerActor
 {
     /// <summary>
-    /// Closes the oldest round that is due, or the current one when somebody asks for that; those after it follow once the ledger has read
-    /// it.
+    /// Closes the oldest round that is due, or the current round on explicit request. Later rounds are closed after the ledger has projected this one.
     /// </summary>
     private object? Close(OpenLedger ledger, LedgerCommands.CloseRound? asked)
     {
         if (_closing)
         {
-            // Its turn comes when the other one is journalled.
+            // Requeue the request until the round that is closing has been persisted.
             Self.Tell(asked is null ? Tick.Instance : asked, _replyTo);
             return null;
         }
@@ -36,8 +35,9 @@ internal sealed partial class LedgerActor
                 : new Refusal(
                     ErrorCodes.Conflict,
                     start == long.MaxValue
-                        ? "No money has moved over a channel since the last round, so there is nothing to close."
-                        : $"The current round is closed already. What came after it belongs to {RoundState.NameOf(start)}, which can be closed from then on."
+                        ? "There is nothing to close: no channel payments have been made since the last round."
+                        : $"The current round is already closed. Later payments belong to round {RoundState.NameOf(start)}, which can be closed "
+                            + $"after it starts."
                 );
         }
 
@@ -83,7 +83,7 @@ internal sealed partial class LedgerActor
             .PipeTo(Self, success: failure => new PublishEnded(round.StartMs, failure), failure: e => new PublishEnded(round.StartMs, e.Message));
     }
 
-    /// <summary>Null, or why not all of it is on the mesh.</summary>
+    /// <summary>Publishes the messages to the mesh. Returns null on success, or the error message of the first failure.</summary>
     private async Task<string?> PublishAsync(IEnumerable<GossipCommands.Publish> messages)
     {
         foreach (var message in messages)
@@ -101,9 +101,9 @@ internal sealed partial class LedgerActor
     {
         if (ended.Failure is not null)
         {
-            // The next tick tries again.
+            // The next tick retries.
             _publishing = false;
-            Log.Warning("The settlements of {0} were not published yet: {1}", RoundState.NameOf(ended.StartMs), ended.Failure);
+            Log.Warning("Failed to publish the settlements of round {0}; will retry: {1}", RoundState.NameOf(ended.StartMs), ended.Failure);
             return;
         }
 
@@ -117,10 +117,10 @@ internal sealed partial class LedgerActor
 
     private void OnGossip(GossipBatch batch)
     {
-        // What others publish must not keep this peer's own questions out.
+        // Gossip can fill only half of the queue, so that it cannot crowd out local queries.
         if (_waiting.Count >= MaxWaiting / 2)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"{_waiting.Count} questions to the ledger wait already."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"The ledger is busy: {_waiting.Count} queries are already queued."));
             return;
         }
 
@@ -135,7 +135,7 @@ internal sealed partial class LedgerActor
             {
                 heard.ForEach(ledger.Settlements.Keep);
 
-                // Whoever gives them counts them as known from then on.
+                // Acknowledge only after saving, because the sender treats acknowledged settlements as stored.
                 ledger.SaveAsync().PipeTo(_replyTo, success: () => Akka.Done.Instance, failure: Unusable);
                 return null;
             },

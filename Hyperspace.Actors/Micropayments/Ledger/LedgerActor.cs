@@ -13,20 +13,20 @@ using Hyperspace.Contracts.Transport;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>What the ledger needs of its peer.</summary>
+/// <summary>The peer-wide dependencies of the ledger.</summary>
 internal sealed record LedgerServices(PeerOptions Options, PeerIdentity Identity, HybridClock Clock, TimeProvider Time);
 
 /// <summary>
-/// The ledger of this peer (one entity of a region of its own): reads the payments journal on, answers from all that it
-/// held when the question came, closes the rounds of settlements and gets them onto the mesh. Nobody posts to it, so it
-/// costs a payment nothing; only its rounds are events of its own.
+/// Maintains this peer's double-entry ledger as a projection of the payments journal. The actor catches up with the journal before answering each query, and it
+/// closes and publishes settlement rounds. Payments never call the ledger, so it adds no latency to them. The actor is the only entity in its shard region and
+/// persists only round events.
 /// </summary>
 internal sealed partial class LedgerActor : JournaledActor
 {
-    /// <summary>The one entity's id.</summary>
+    /// <summary>The entity ID of the single ledger.</summary>
     public const string EntityId = "ledger";
 
-    /// <summary>Questions that may wait while it catches up.</summary>
+    /// <summary>The maximum number of queries that can be queued while the ledger catches up with the journal.</summary>
     public const int MaxWaiting = 256;
 
     private const int SnapshotEvery = 100;
@@ -81,7 +81,7 @@ internal sealed partial class LedgerActor : JournaledActor
         _timer?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
-        RefuseWaiting(new Refusal(ErrorCodes.Internal, "The ledger stopped before it could answer. Ask again."));
+        RefuseWaiting(new Refusal(ErrorCodes.Internal, "The ledger stopped before it could respond. Try again."));
         _ledger?.Dispose();
         base.PostStop();
     }
@@ -102,7 +102,7 @@ internal sealed partial class LedgerActor : JournaledActor
     {
         if (_waiting.Count >= MaxWaiting)
         {
-            (replyTo ?? Sender).Tell(new Refusal(ErrorCodes.RateLimited, $"{MaxWaiting} questions to the ledger wait already. Ask again later."));
+            (replyTo ?? Sender).Tell(new Refusal(ErrorCodes.RateLimited, $"The ledger is busy: {MaxWaiting} queries are already queued. Try again later."));
             return;
         }
 
@@ -114,7 +114,10 @@ internal sealed partial class LedgerActor : JournaledActor
         }
     }
 
-    /// <summary>Reads one page, so that other messages get their turn; the last page answers whatever came before it was read.</summary>
+    /// <summary>
+    /// Projects one page of the journal, so that other messages can be handled between pages. After the last page, answers the queries that were already
+    /// queued.
+    /// </summary>
     private void TakeStep()
     {
         try
@@ -129,7 +132,7 @@ internal sealed partial class LedgerActor : JournaledActor
             _stepping = false;
             for (var count = _waiting.Count; count > 0; count--)
             {
-                // Out of the queue only then: if its answer fails, it is refused with the others.
+                // Dequeue only after the handler succeeds, so that a failed query is rejected along with the others.
                 (var answer, _replyTo) = _waiting.Peek();
                 if (answer(ledger) is { } reply)
                 {
@@ -141,7 +144,7 @@ internal sealed partial class LedgerActor : JournaledActor
         }
         catch (Exception e) when (e is DbException or DatabaseException or IOException or UnauthorizedAccessException)
         {
-            Log.Warning(e, "The ledger's file cannot be used; it is opened again when somebody asks");
+            Log.Warning(e, "The ledger file is unavailable and will be reopened on the next query");
             _stepping = false;
             _ledger?.Dispose();
             _ledger = null;
@@ -152,8 +155,8 @@ internal sealed partial class LedgerActor : JournaledActor
     private static Refusal Unusable(Exception e) =>
         new(
             ErrorCodes.Internal,
-            $"{LedgerFile.FileName} or the payments journal cannot be used: {e.Message} No money is touched by that; "
-                + "check the disk of the data directory, then ask again."
+            $"Cannot access {LedgerFile.FileName} or the payments journal: {e.Message} No funds are affected. "
+                + $"Check the disk that holds the data directory, then try again."
         );
 
     private void Record(object happened, IActorRef replyTo, Action then) => PersistFor(replyTo, happened, e =>
@@ -168,7 +171,7 @@ internal sealed partial class LedgerActor : JournaledActor
         var ledger = _ledger = OpenLedger.Open(_services.Options, _services.Identity.PeerId.ToString(), out var replaced);
         if (replaced is not null)
         {
-            Log.Warning("{0} was thrown away, because {1}; it is made again from the payments journal", LedgerFile.FileName, replaced);
+            Log.Warning("Discarded {0} because {1}; rebuilding it from the payments journal", LedgerFile.FileName, replaced);
         }
 
         ledger.Share(LedgerFile.Shared.WriterFor(_services.Options, Log));

@@ -7,24 +7,24 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>What the channels say of themselves, between two looks at the ledger.</summary>
-/// <param name="Before">The ledger's books when they were asked.</param>
-/// <param name="Totals">Their answers.</param>
+/// <summary>The totals that the channel actors reported for an audit, and the ledger's books from just before they were queried.</summary>
+/// <param name="Before">The ledger's books at the time that the channels were queried.</param>
+/// <param name="Totals">The totals that the channels reported.</param>
 internal sealed record ChannelStatements(IReadOnlyDictionary<string, Book> Before, ChannelTotals Totals);
 
 /// <summary>
-/// Derives the ledger from the journal a second time, into a file of its own, and compares it with the one in use row by
-/// row; sums all lines; derives each closed round again; and holds the channels' accounts against the channels' own books.
+/// Audits the ledger by rebuilding it from the journal in a temporary file and comparing the two row by row. The audit also checks that all lines sum to zero,
+/// recomputes each closed round, and compares the channel accounts with the channels' own state.
 /// </summary>
 internal sealed class LedgerAuditor(PeerOptions options)
 {
-    /// <summary>The second ledger's file, which is gone after the audit.</summary>
+    /// <summary>The name of the temporary ledger file, which is deleted after the audit.</summary>
     public const string FileName = "ledger-audit.db";
 
-    /// <summary>Most differences that are told.</summary>
+    /// <summary>The maximum number of differences that an audit reports.</summary>
     public const int MaxDifferences = 100;
 
-    // Every table that follows from the journal: its columns in the order of its key, and the column that names an account.
+    // Every table derived from the journal: its columns (key columns first), the number of key columns, and its account column.
     private static readonly (string Table, string Columns, int Key, string? Account)[] Tables =
     [
         ("entries", "number, persistence_id, sequence_nr, part, time_ms, memo", 1, null),
@@ -42,10 +42,10 @@ internal sealed class LedgerAuditor(PeerOptions options)
     private int _busy;
     private int _compared;
 
-    /// <summary>Audits; takes as long as the journal is. Call it once.</summary>
-    /// <param name="account">Report only what concerns this account; null: everything.</param>
-    /// <param name="statements">What the channels say.</param>
-    /// <param name="cancellationToken">Ends it early.</param>
+    /// <summary>Runs the audit. The duration is proportional to the length of the journal. Call this method only once per instance.</summary>
+    /// <param name="account">The account to report on, or null to report on all accounts.</param>
+    /// <param name="statements">The totals that the channels reported.</param>
+    /// <param name="cancellationToken">A token that cancels the audit.</param>
     public LedgerAudit Run(string? account, ChannelStatements statements, CancellationToken cancellationToken)
     {
         var path = Path.Combine(options.DataDirectory, FileName);
@@ -56,7 +56,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
             using var again = LedgerFile.Open(path, out _);
             using var journal = JournalAccess.Read(options, Journals.Payments);
 
-            // All reads of this transaction see one moment, while the ledger goes on.
+            // The transaction reads a consistent snapshot while the ledger continues to be updated.
             using var moment = ledger.Connection.BeginTransaction(deferred: true);
             var position = ledger.Position();
             var projection = new LedgerProjection(journal, again);
@@ -67,7 +67,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
 
             if (again.Position() != position)
             {
-                Differ($"The ledger has read to {position}, and the journal goes to {again.Position()}.");
+                Differ($"The ledger is at {position}, but replaying the journal ends at {again.Position()}.");
             }
 
             foreach (var (table, columns, key, named) in Tables)
@@ -119,15 +119,15 @@ internal sealed class LedgerAuditor(PeerOptions options)
                 : CompareKeys(left.Current, right.Current, keyColumns);
             if (order < 0)
             {
-                Differ($"{table}: the ledger has ({Text(left.Current)}), which does not follow from the journal.");
+                Differ($"{table}: the ledger has row ({Text(left.Current)}), which the journal does not produce.");
             }
             else if (order > 0)
             {
-                Differ($"{table}: the ledger lacks ({Text(right.Current)}).");
+                Differ($"{table}: the ledger is missing row ({Text(right.Current)}).");
             }
             else if (!left.Current.AsSpan().SequenceEqual(right.Current))
             {
-                Differ($"{table}: the ledger has ({Text(left.Current)}), and the journal gives ({Text(right.Current)}).");
+                Differ($"{table}: the ledger has row ({Text(left.Current)}), but the journal produces ({Text(right.Current)}).");
             }
 
             (hasLeft, hasRight) = (order <= 0 ? left.MoveNext() : hasLeft, order >= 0 ? right.MoveNext() : hasRight);
@@ -164,7 +164,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
     {
         foreach (var row in Rows(again, "id, sequence_nr", "gaps", "", "id", null))
         {
-            Differ($"The journal lacks event {row[1]} of {row[0]}.");
+            Differ($"The journal is missing event {row[1]} of {row[0]}.");
         }
     }
 
@@ -180,7 +180,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
 
         foreach (var (currency, sum) in sums.Where(s => s.Value != 0))
         {
-            Differ($"All lines in {currency} sum to {LedgerPage.Text(sum)}, not to zero.");
+            Differ($"The lines in {currency} sum to {LedgerPage.Text(sum)} instead of zero.");
         }
     }
 
@@ -194,7 +194,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
             var lines = queries.Round(through, closed.Through, (who, currency) => positions.GetValueOrDefault((who, currency)));
             if (!lines.SequenceEqual(closed.Lines))
             {
-                Differ($"The round {RoundState.NameOf(closed.StartMs)} was closed with other nets than the journal gives.");
+                Differ($"Round {RoundState.NameOf(closed.StartMs)} was closed with net amounts that do not match the journal.");
             }
 
             through = closed.Through;
@@ -205,7 +205,9 @@ internal sealed class LedgerAuditor(PeerOptions options)
         }
     }
 
-    /// <summary>A channel that has not paid between the two looks at the ledger must say what the ledger says.</summary>
+    /// <summary>
+    /// Compares each channel's reported totals with the ledger. A channel whose totals changed during the audit is counted as busy and skipped.
+    /// </summary>
     private void Channels(LedgerQueries queries, ChannelStatements statements, string? account)
     {
         var after = queries.Channels();
@@ -227,7 +229,8 @@ internal sealed class LedgerAuditor(PeerOptions options)
             _compared++;
             if (ledgers != own)
             {
-                Differ($"The ledger has of the channel {id} {ledgers?.ToString() ?? "nothing"}, and the channel itself {own?.ToString() ?? "nothing"}.");
+                Differ($"Channel {id} does not match: the ledger has {ledgers?.ToString() ?? "nothing"}, but the channel reports "
+                    + $"{own?.ToString() ?? "nothing"}.");
             }
         }
 
@@ -239,7 +242,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
             var balance = queries.Of(name.Name) is [var one] ? one.Balance.Units : "0";
             if (balance != LedgerPage.Text(sum))
             {
-                Differ($"{name} has {balance} where the channel's books give {LedgerPage.Text(sum)}.");
+                Differ($"Account {name} has a balance of {balance}, but the channel's books require {LedgerPage.Text(sum)}.");
             }
         }
     }
@@ -256,12 +259,12 @@ internal sealed class LedgerAuditor(PeerOptions options)
 }
 
 /// <summary>
-/// What the ledger and a channel must agree on, in micro-units: what was spent only on the payee's side, what was signed and
-/// whether a voucher is in flight only on the payer's.
+/// The figures on which the ledger and a channel must agree, in micro-units. The spent amount applies only to the payee. The signed amount and the in-flight
+/// flag apply only to the payer.
 /// </summary>
 internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulong SettledMicro, ulong SignedMicro, bool InFlight, long Vouchers)
 {
-    /// <summary>Of a book; null for none.</summary>
+    /// <summary>Returns the figures of a channel's book, or null if the book is null or is not a channel book.</summary>
     public static ChannelFigures? Of(Book? book) =>
         book switch
         {
@@ -270,7 +273,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
             _ => null,
         };
 
-    /// <summary>Of the channels themselves, by <c>{side}:{channelId}</c>.</summary>
+    /// <summary>Returns the figures that the channels reported, keyed by <c>{side}:{channelId}</c>.</summary>
     public static Dictionary<string, ChannelFigures> Of(ChannelTotals totals)
     {
         var figures = new Dictionary<string, ChannelFigures>(StringComparer.Ordinal);
@@ -294,23 +297,23 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
         return figures;
     }
 
-    /// <summary>The account of a book's channel.</summary>
+    /// <summary>Returns the clearing account of a book's channel.</summary>
     public static Account AccountOf(Book book) =>
         Account.Channel(
             book switch
             {
                 PayeeBook b => b.ChannelId,
                 PayerBook b => b.ChannelId,
-                _ => throw new ArgumentException($"{book.GetType().Name} is of no channel.", nameof(book)),
+                _ => throw new ArgumentException($"{book.GetType().Name} is not a channel book.", nameof(book)),
             }
         );
 
-    /// <summary>What its account must hold by a book.</summary>
+    /// <summary>Returns the balance that a channel's clearing account must have according to its book.</summary>
     public static Int128 BalanceOf(Book book) =>
         book switch
         {
             PayeeBook or PayerBook { IsClosed: true } => 0,
             PayerBook b => b.Flying.Aggregate((Int128)b.AcceptedMicro - b.SpentMicro, (sum, f) => sum + f.PriceMicro),
-            _ => throw new ArgumentException($"{book.GetType().Name} is of no channel.", nameof(book)),
+            _ => throw new ArgumentException($"{book.GetType().Name} is not a channel book.", nameof(book)),
         };
 }

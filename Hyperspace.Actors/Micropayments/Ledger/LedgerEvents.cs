@@ -2,30 +2,30 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>What one counterparty and this peer came to owe each other in a round.</summary>
-/// <param name="Counterparty">Its peer id or address.</param>
-/// <param name="Currency">The currency's code.</param>
-/// <param name="NetMicro">What the counterparty came to owe (+) or to be owed (−).</param>
-/// <param name="PositionMicro">The same over all rounds up to this one.</param>
+/// <summary>The net amount between this peer and one counterparty in a settlement round.</summary>
+/// <param name="Counterparty">The counterparty's peer ID or address.</param>
+/// <param name="Currency">The currency code.</param>
+/// <param name="NetMicro">The net amount for this round: positive if the counterparty owes this peer, negative if this peer owes the counterparty.</param>
+/// <param name="PositionMicro">The cumulative net amount over all rounds, including this one.</param>
 internal sealed record RoundLine(string Counterparty, string Currency, long NetMicro, long PositionMicro);
 
-/// <summary>What happened to the ledger itself; everything else in it follows from the events of others.</summary>
+/// <summary>The events that the ledger itself persists. All other ledger data is derived from the events of other actors.</summary>
 internal static class LedgerEvents
 {
-    /// <summary>A round of settlements was closed; it may be published from now on.</summary>
-    /// <param name="StartMs">Beginning of its period, unix milliseconds.</param>
-    /// <param name="Through">The journal's ordering up to which it reaches, from where the round before ended.</param>
-    /// <param name="Lines">By counterparty and currency, in that order.</param>
+    /// <summary>A settlement round was closed and can now be published.</summary>
+    /// <param name="StartMs">The start of the round's period, in Unix milliseconds.</param>
+    /// <param name="Through">The last journal position in the round. The round starts where the previous round ended.</param>
+    /// <param name="Lines">The net amounts, sorted by counterparty and then by currency.</param>
     public sealed record RoundClosed(long StartMs, long Through, IReadOnlyList<RoundLine> Lines);
 
-    /// <summary>The mesh has the round.</summary>
+    /// <summary>A settlement round was published to the mesh.</summary>
     public sealed record RoundPublished(long StartMs);
 }
 
-/// <summary>How the ledger's own events are written into the payments journal (<c>ledger_journal.proto</c>).</summary>
+/// <summary>The payments journal serialization (<c>ledger_journal.proto</c>) for the ledger's own events.</summary>
 internal static class LedgerJournal
 {
-    /// <summary>Events and the snapshot.</summary>
+    /// <summary>The journal format for the ledger's events and snapshot.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<LedgerEvents.RoundClosed, Journal.RoundClosed>("round-closed:1", ToMessage, ToRecord)
@@ -50,7 +50,7 @@ internal static class LedgerJournal
                     )
             );
 
-    /// <summary>A closed round as the ledger's file keeps it.</summary>
+    /// <summary>Parses a closed round from the bytes stored in the ledger file.</summary>
     public static LedgerEvents.RoundClosed Closed(byte[] bytes) => ToRecord(Journal.RoundClosed.Parser.ParseFrom(bytes));
 
     private static Journal.RoundClosed ToMessage(LedgerEvents.RoundClosed e) =>

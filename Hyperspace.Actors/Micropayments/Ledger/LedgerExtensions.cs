@@ -10,14 +10,13 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>Wires the ledger into a peer.</summary>
+/// <summary>Extension methods that add the ledger to a peer.</summary>
 public static class LedgerExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Ledger"/>. Call it after the engine, the channels and, if there is a mesh, after
-    /// <see cref="ActorKeys.Gossip"/> is registered. Needs <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>,
-    /// <see cref="HybridClock"/> and <see cref="TimeProvider"/> among the services. Set <see cref="SettlementRecords.Topic"/> on
-    /// the mesh for <see cref="Topics.Settlements"/>.
+    /// Registers <see cref="ActorKeys.Ledger"/>. Call this method after registering the engine, the channels and, if there is a mesh,
+    /// <see cref="ActorKeys.Gossip"/>. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/> and
+    /// <see cref="TimeProvider"/> services. Also register <see cref="SettlementRecords.Topic"/> on the mesh for <see cref="Topics.Settlements"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLedger(this AkkaConfigurationBuilder builder) =>
         builder
@@ -44,12 +43,12 @@ public static class LedgerExtensions
                 }
             );
 
-    /// <summary>Keeps the ledger active: also when nobody asks, its rounds are closed, and those of others heard.</summary>
+    /// <summary>Keeps the ledger active, so that it closes rounds and receives other peers' settlements even when there are no queries.</summary>
     private sealed class LedgerTimer : HandlerActor, IWithTimers
     {
         private static readonly TimeSpan StartInterval = TimeSpan.FromMinutes(1);
 
-        // By then a cluster's sharding has settled: a message that waits for it when the peer stops early would only be warned about.
+        // Wait for cluster sharding to stabilize. A message that is still buffered when the peer stops early would only cause a warning.
         private static readonly TimeSpan FirstStart = TimeSpan.FromSeconds(3);
 
         public LedgerTimer(IActorRef ledger) => Receive<LedgerCommands.Start>(ledger.Tell);

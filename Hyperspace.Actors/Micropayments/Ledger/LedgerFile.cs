@@ -8,27 +8,27 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>How far the ledger has read the journal.</summary>
-/// <param name="Ordering">The last event's place; 0: none yet.</param>
-/// <param name="PersistenceId">Whose it was.</param>
-/// <param name="SequenceNr">Its number.</param>
-/// <param name="Events">How many were read in all.</param>
-/// <param name="Entries">How many entries they gave.</param>
+/// <summary>The position up to which the ledger has projected the payments journal.</summary>
+/// <param name="Ordering">The journal position of the last projected event, or 0 if there is none.</param>
+/// <param name="PersistenceId">The persistence ID of the last projected event.</param>
+/// <param name="SequenceNr">The sequence number of the last projected event.</param>
+/// <param name="Events">The total number of projected events.</param>
+/// <param name="Entries">The total number of ledger entries that the events produced.</param>
 internal sealed record LedgerPosition(long Ordering, string PersistenceId, long SequenceNr, long Events, long Entries);
 
 /// <summary>
-/// The SQLite file of the ledger. All of it can be made again from the payments journal, except the settlements heard from
-/// others, so a damaged or outdated file is thrown away. Amounts are text: they may be larger than SQLite's integers.
+/// The ledger's SQLite file. Everything except settlements received from other peers can be rebuilt from the payments journal, so a corrupt or outdated file is
+/// discarded. Amounts are stored as text because they can exceed SQLite's integer range.
 /// </summary>
 internal sealed class LedgerFile : IDisposable
 {
-    /// <summary>Its name in the data directory.</summary>
+    /// <summary>The name of the ledger file in the data directory.</summary>
     public const string FileName = "ledger.db";
 
-    // Goes up with the tables and with the meaning of an entry.
+    // Increment when the tables or the meaning of an entry change.
     private const int Version = 2;
 
-    // Also new when this version knows an event that the one before had to skip: then the ledger is made again.
+    // Also changes when a new event type is added, so that the ledger is rebuilt with the events that an older version skipped.
     private static readonly long Shape =
         BinaryPrimitives.ReadUInt32LittleEndian(
             SHA256.HashData(
@@ -74,20 +74,22 @@ internal sealed class LedgerFile : IDisposable
 
     private LedgerFile(string path, SqliteConnection connection) => (Path, Connection, Prepared) = (path, connection, new SqliteStatements(connection));
 
-    /// <summary>What of it is in the database, where a peer has one: what is not in the journal.</summary>
+    /// <summary>
+    /// The tables that are replicated to the peer's database, if it has one. Only data that cannot be rebuilt from the journal is replicated.
+    /// </summary>
     public static SharedStore Shared { get; } = new(FileName, path => Open(path, out _).Connection, ["heard"]);
 
     public string Path { get; }
 
-    /// <summary>For one thread at a time.</summary>
+    /// <summary>The connection to the ledger file. The connection is not thread-safe.</summary>
     public SqliteConnection Connection { get; }
 
-    /// <summary>The same connection, for the statements of each entry.</summary>
+    /// <summary>The prepared statements on the same connection, used to write each entry.</summary>
     public SqliteStatements Prepared { get; }
 
-    /// <summary>Opens the file, or makes it; a damaged or outdated one is replaced.</summary>
-    /// <param name="path">Where.</param>
-    /// <param name="replaced">Why a file was thrown away; null: none was.</param>
+    /// <summary>Opens or creates the ledger file. A corrupt or outdated file is replaced.</summary>
+    /// <param name="path">The path of the file.</param>
+    /// <param name="replaced">The reason that the existing file was discarded, or null if no file was discarded.</param>
     public static LedgerFile Open(string path, out string? replaced)
     {
         replaced = null;
@@ -99,12 +101,12 @@ internal sealed class LedgerFile : IDisposable
                 return file;
             }
 
-            replaced = file.Number("SELECT count(*) FROM sqlite_master") > 0 ? "it is of another version" : null;
+            replaced = file.Number("SELECT count(*) FROM sqlite_master") > 0 ? "it has a different schema version" : null;
             file.Dispose();
         }
         catch (SqliteException e) when (SqliteFile.IsDamage(e))
         {
-            replaced = "it is damaged";
+            replaced = "it is corrupt";
         }
 
         SqliteFile.Delete(path);
@@ -113,10 +115,10 @@ internal sealed class LedgerFile : IDisposable
         return made;
     }
 
-    /// <summary>Opens the file, which must be there, to read it beside its writer.</summary>
+    /// <summary>Opens an existing ledger file for reading, concurrently with its writer.</summary>
     public static LedgerFile OpenToRead(string path) => new(path, SqliteFile.OpenToRead(path));
 
-    /// <summary>How far the journal was read.</summary>
+    /// <summary>Returns the position up to which the journal has been projected.</summary>
     public LedgerPosition Position()
     {
         using var command = Command("SELECT ordering, persistence_id, sequence_nr, events, entries FROM position");
@@ -125,13 +127,13 @@ internal sealed class LedgerFile : IDisposable
         return new LedgerPosition(reader.GetInt64(0), reader.GetString(1), reader.GetInt64(2), reader.GetInt64(3), reader.GetInt64(4));
     }
 
-    /// <summary>A command of this connection.</summary>
+    /// <summary>Creates a SQL command on the ledger's connection.</summary>
     public SqliteCommand Command(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => Connection.Command(sql, parameters);
 
-    /// <summary>Runs a command.</summary>
+    /// <summary>Executes a SQL command.</summary>
     public void Execute(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => Connection.Execute(sql, parameters);
 
-    /// <summary>The whole number that a command gives; 0 for nothing.</summary>
+    /// <summary>Executes a scalar query and returns its integer result, or 0 if there is no result.</summary>
     public long Number(string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {
         using var command = Command(sql, parameters);

@@ -11,15 +11,15 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Carries the payments journal over into the ledger's file, a page of events in each transaction together with how far it
-/// has come: however it is cut into pages and wherever it is cut off, the same tables come out. For one thread at a time.
+/// Projects the payments journal into the ledger file. Each transaction writes a page of events together with the new position, so the result does not depend
+/// on page boundaries or interruptions. This type is not thread-safe.
 /// </summary>
 internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
 {
-    /// <summary>Events of one transaction.</summary>
+    /// <summary>The maximum number of events per transaction.</summary>
     public const int PageSize = 1000;
 
-    /// <summary>How the events of the payments journal are read, by <see cref="SerializerIds"/>.</summary>
+    /// <summary>The formats that deserialize the events of the payments journal, keyed by <see cref="SerializerIds"/>.</summary>
     public static IReadOnlyDictionary<int, JournalFormat> Formats { get; } =
         new Dictionary<int, JournalFormat>
         {
@@ -32,10 +32,9 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
         };
 
     /// <summary>
-    /// Takes over the next events, at most <paramref name="limit"/> and up to the place <paramref name="last"/>; returns how many there
-    /// were.
+    /// Projects at most <paramref name="limit"/> further events, up to journal position <paramref name="last"/>. Returns the number of events projected.
     /// </summary>
-    /// <exception cref="DbException">The journal cannot be read or the ledger not be written; nothing has changed.</exception>
+    /// <exception cref="DbException">The journal cannot be read, or the ledger cannot be written. The ledger is unchanged.</exception>
     public int Step(int limit = PageSize, long last = long.MaxValue)
     {
         var position = file.Position();
@@ -67,7 +66,9 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
         return rows.Count;
     }
 
-    /// <summary>Whether the journal is still the one that the ledger was made from: it is not when an older copy of it was put back.</summary>
+    /// <summary>
+    /// Returns whether the journal is the one that the ledger was built from. The result is false after an older copy of the journal is restored.
+    /// </summary>
     public bool Fits()
     {
         var position = file.Position();
@@ -75,7 +76,7 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
             || (journal.Find(position.Ordering) is { } row && row.PersistenceId == position.PersistenceId && row.SequenceNr == position.SequenceNr);
     }
 
-    /// <summary>The event of a row; null when this version does not know it or cannot read it.</summary>
+    /// <summary>Deserializes the event in a journal row. Returns null if the event type is unknown to this version or the data is invalid.</summary>
     public static object? Read(JournalRow row)
     {
         if (!Formats.TryGetValue(row.SerializerId, out var format) || !format.Manifests.Contains(row.Manifest))
@@ -89,12 +90,12 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException)
         {
-            // Damaged, or a group with an event in it that this version does not know.
+            // The row is corrupt, or is a batch that contains an event type unknown to this version.
             return null;
         }
     }
 
-    /// <summary>Takes a row over; returns how many entries it gave.</summary>
+    /// <summary>Projects a journal row and returns the number of ledger entries that it produced.</summary>
     private static int Take(LedgerPage page, JournalRow row)
     {
         page.Follow(row);
@@ -125,17 +126,17 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
     }
 }
 
-/// <summary>What one transaction of the projection writes; balances and books are read once and written once.</summary>
+/// <summary>The writes of one projection transaction. Each balance and book is read once and written once.</summary>
 internal sealed class LedgerPage(LedgerFile file)
 {
     private readonly Dictionary<string, (long SequenceNr, Book? Book)> _books = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Account, string Currency), (Int128 Debits, Int128 Credits)> _balances = [];
     private readonly Dictionary<string, long> _skipped = new(StringComparer.Ordinal);
 
-    /// <summary>Most events of one row of the journal.</summary>
+    /// <summary>The maximum number of events in one journal row.</summary>
     public const int MaxParts = 1 << 16;
 
-    /// <summary>Notes the row's number, and one that is missing before it.</summary>
+    /// <summary>Records a row's sequence number, and records a gap if the preceding number is missing.</summary>
     public void Follow(JournalRow row)
     {
         var (sequenceNr, book) = Remembered(row.PersistenceId);
@@ -147,13 +148,13 @@ internal sealed class LedgerPage(LedgerFile file)
         _books[row.PersistenceId] = (row.SequenceNr, book);
     }
 
-    /// <summary>An event that has no entry because nobody here knows what it means.</summary>
+    /// <summary>Counts an event that produces no entry because this version cannot interpret it.</summary>
     public void Skip(string manifest) => _skipped[manifest] = _skipped.GetValueOrDefault(manifest) + 1;
 
-    /// <summary>Writes what an event does, and returns it; null when it cannot be placed.</summary>
-    /// <param name="row">Where it is written.</param>
-    /// <param name="part">Its number among the events of the row.</param>
-    /// <param name="happened">The event.</param>
+    /// <summary>Writes and returns the posting for an event. Returns null if the event cannot be posted.</summary>
+    /// <param name="row">The journal row that contains the event.</param>
+    /// <param name="part">The index of the event within the row.</param>
+    /// <param name="happened">The event to post.</param>
     public Posting? Post(JournalRow row, int part, object happened)
     {
         var id = Postings.BookIdOf(row.PersistenceId, happened);
@@ -178,7 +179,7 @@ internal sealed class LedgerPage(LedgerFile file)
         return posting;
     }
 
-    /// <summary>A round of this peer's own.</summary>
+    /// <summary>Stores a round that this peer closed and updates the counterparties' positions.</summary>
     public void Close(LedgerEvents.RoundClosed closed, byte[] payload)
     {
         file.Execute("INSERT OR REPLACE INTO rounds VALUES ($start, $event, 0)", ("$start", closed.StartMs), ("$event", payload));
@@ -193,11 +194,11 @@ internal sealed class LedgerPage(LedgerFile file)
         }
     }
 
-    /// <summary>The mesh has a round of this peer's own.</summary>
+    /// <summary>Marks one of this peer's rounds as published to the mesh.</summary>
     public void Published(LedgerEvents.RoundPublished published) =>
         file.Execute("UPDATE rounds SET published = 1 WHERE start_ms = $start", ("$start", published.StartMs));
 
-    /// <summary>Writes balances, books and counts.</summary>
+    /// <summary>Writes the modified balances and books, and the counts of skipped events.</summary>
     public void Flush()
     {
         foreach (var ((account, currency), (debits, credits)) in _balances)
@@ -237,16 +238,16 @@ internal sealed class LedgerPage(LedgerFile file)
         }
     }
 
-    /// <summary>The number of the first entry that the row of a place in the journal gives.</summary>
+    /// <summary>Returns the number of the first ledger entry for a journal position.</summary>
     public static long FirstEntry(long ordering) => ordering * MaxParts;
 
-    /// <summary>The id of the first line of that entry.</summary>
+    /// <summary>Returns the ID of the first entry line for a journal position.</summary>
     public static long FirstLine(long ordering) => FirstEntry(ordering) * Entry.MaxLines;
 
-    /// <summary>A stored number.</summary>
+    /// <summary>Parses an amount from its stored text form.</summary>
     public static Int128 Parse(string text) => Int128.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
-    /// <summary>A number as it is stored and told.</summary>
+    /// <summary>Formats an amount for storage and for responses.</summary>
     public static string Text(Int128 number) => number.ToString(CultureInfo.InvariantCulture);
 
     private void Write(JournalRow row, int part, Entry entry)

@@ -4,16 +4,18 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>Reads the ledger's file; every answer is bounded.</summary>
+/// <summary>Runs read queries against the ledger file. Every result is bounded in size.</summary>
 internal sealed class LedgerQueries(LedgerFile file)
 {
-    /// <summary>Most accounts, or lines, of one answer.</summary>
+    /// <summary>The maximum number of accounts or lines in one result.</summary>
     public const int MaxRows = 1000;
 
-    // Above every character that an account's name may go on with.
+    // Sorts after every character that can follow a prefix in an account name.
     private const string AfterAll = "\U0010FFFF";
 
-    /// <summary>The accounts after <paramref name="after"/> that begin with <paramref name="prefix"/>, each with all of its currencies.</summary>
+    /// <summary>
+    /// Returns the balances, in every currency, of the accounts that start with <paramref name="prefix"/> and sort after <paramref name="after"/>.
+    /// </summary>
     public LedgerBalances Balances(string prefix, string after, int limit)
     {
         using var command = file.Command(
@@ -38,7 +40,7 @@ internal sealed class LedgerQueries(LedgerFile file)
         return new LedgerBalances(balances, accounts < limit ? null : balances[^1].Account);
     }
 
-    /// <summary>An account's standing in each of its currencies.</summary>
+    /// <summary>Returns an account's balance in each of its currencies.</summary>
     public IReadOnlyList<LedgerBalance> Of(string account)
     {
         using var command = file.Command(
@@ -55,7 +57,7 @@ internal sealed class LedgerQueries(LedgerFile file)
         return balances;
     }
 
-    /// <summary>Lines of an account after a cursor.</summary>
+    /// <summary>Returns an account's lines after the specified cursor.</summary>
     public LedgerStatement Statement(string account, string? currency, long after, int limit)
     {
         using var command = file.Command(
@@ -90,15 +92,15 @@ internal sealed class LedgerQueries(LedgerFile file)
         return new LedgerStatement(account, lines, lines.Count < limit ? 0 : lines[^1].Cursor);
     }
 
-    /// <summary>When the first money moved over a channel after a place of the journal; null: none has.</summary>
+    /// <summary>Returns the time of the first channel payment after a journal position, or null if there is none.</summary>
     public DateTimeOffset? FirstAfter(long ordering) =>
         file.Number("SELECT id FROM lines WHERE kind <= 2 AND id >= $id ORDER BY id LIMIT 1", ("$id", LedgerPage.FirstLine(ordering + 1))) is var id and > 0
             ? DateTimeOffset.FromUnixTimeMilliseconds(file.Number("SELECT time_ms FROM entries WHERE number = $number", ("$number", id / Entry.MaxLines)))
             : null;
 
     /// <summary>
-    /// The last place after <paramref name="ordering"/> before the first entry of the time <paramref name="endMs"/> or later; the last of
-    /// all when there is none.
+    /// Returns the last journal position after <paramref name="ordering"/> that precedes the first entry at or after <paramref name="endMs"/>. Returns the
+    /// current position if there is no such entry.
     /// </summary>
     public long LastBefore(long ordering, long endMs) =>
         file.Number(
@@ -111,10 +113,10 @@ internal sealed class LedgerQueries(LedgerFile file)
             ? (first / LedgerPage.MaxParts) - 1
             : file.Position().Ordering;
 
-    /// <summary>What each counterparty came to owe over channels between two places of the journal, the first one excluded.</summary>
-    /// <param name="after">Where the round before ended.</param>
-    /// <param name="through">Where this one ends.</param>
-    /// <param name="positionOf">What a counterparty owed, in micro-units of a currency, by all rounds before.</param>
+    /// <summary>Computes each counterparty's net amount from channel payments between two journal positions.</summary>
+    /// <param name="after">The position where the previous round ended (exclusive).</param>
+    /// <param name="through">The position where this round ends (inclusive).</param>
+    /// <param name="positionOf">A function that returns a counterparty's net debt in a currency over all earlier rounds, in micro-units.</param>
     public IReadOnlyList<RoundLine> Round(long after, long through, Func<string, string, long> positionOf)
     {
         var nets = new Dictionary<(string Who, string Currency), Int128>();
@@ -149,11 +151,11 @@ internal sealed class LedgerQueries(LedgerFile file)
         ];
     }
 
-    /// <summary>What a counterparty owes by all rounds, in micro-units.</summary>
+    /// <summary>Returns a counterparty's net debt over all closed rounds, in micro-units.</summary>
     public long PositionOf(string counterparty, string currency) =>
         file.Number("SELECT micro FROM positions WHERE counterparty = $who AND currency = $currency", ("$who", counterparty), ("$currency", currency));
 
-    /// <summary>What this version does not know of the journal.</summary>
+    /// <summary>Returns the counts of journal events that this version could not interpret.</summary>
     public IReadOnlyList<SkippedEvents> Skipped()
     {
         using var command = file.Command("SELECT manifest, count FROM skipped ORDER BY manifest LIMIT $limit", ("$limit", MaxRows));
@@ -167,7 +169,7 @@ internal sealed class LedgerQueries(LedgerFile file)
         return skipped;
     }
 
-    /// <summary>The books of all channels, by <c>{side}:{channelId}</c>.</summary>
+    /// <summary>Returns the books of all channels, keyed by <c>{side}:{channelId}</c>.</summary>
     public IReadOnlyDictionary<string, Book> Channels()
     {
         using var command = file.Command("SELECT book FROM books WHERE book IS NOT NULL");

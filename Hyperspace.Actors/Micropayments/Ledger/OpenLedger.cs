@@ -7,7 +7,7 @@ using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>The ledger's file and the journal behind it, open. For one thread at a time.</summary>
+/// <summary>An open ledger file and the journal that it is projected from. This type is not thread-safe.</summary>
 internal sealed class OpenLedger : IDisposable
 {
     private readonly IJournalReader _journal;
@@ -31,14 +31,14 @@ internal sealed class OpenLedger : IDisposable
 
     public SettlementTable Settlements { get; }
 
-    /// <summary>How far the journal was read.</summary>
+    /// <summary>The position up to which the journal has been projected.</summary>
     public LedgerPosition Position => _file.Position();
 
-    /// <summary>Opens both; a ledger that is damaged, outdated, or not of this journal is begun anew.</summary>
-    /// <param name="options">Say where they are.</param>
-    /// <param name="self">This peer's id.</param>
-    /// <param name="replaced">Why a ledger was thrown away; null: none was.</param>
-    /// <exception cref="DbException">One of them cannot be opened.</exception>
+    /// <summary>Opens the ledger file and the journal. A ledger that is corrupt, outdated, or built from a different journal is recreated.</summary>
+    /// <param name="options">The options that specify the locations of the ledger and the journal.</param>
+    /// <param name="self">This peer's ID.</param>
+    /// <param name="replaced">The reason that the existing ledger was discarded, or null if no ledger was discarded.</param>
+    /// <exception cref="DbException">The ledger file or the journal cannot be opened.</exception>
     public static OpenLedger Open(PeerOptions options, string self, out string? replaced)
     {
         var path = Path.Combine(options.DataDirectory, LedgerFile.FileName);
@@ -53,7 +53,7 @@ internal sealed class OpenLedger : IDisposable
 
             ledger._file.Dispose();
             SqliteFile.Delete(path);
-            replaced = "it has read another journal";
+            replaced = "it was built from a different journal";
             return new OpenLedger(journal, LedgerFile.Open(path, out _), self);
         }
         catch
@@ -63,8 +63,8 @@ internal sealed class OpenLedger : IDisposable
         }
     }
 
-    /// <summary>Takes what was heard from the peer's database, and keeps it there from now on; without a database it does nothing.</summary>
-    /// <exception cref="DatabaseException">The database is away.</exception>
+    /// <summary>Loads received settlements from the peer's database and replicates later changes to it. Does nothing if the peer has no database.</summary>
+    /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public void Share(Func<RowWriter>? share)
     {
         _shared = share?.Invoke();

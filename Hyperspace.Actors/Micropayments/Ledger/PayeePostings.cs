@@ -5,15 +5,14 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Entries of a channel that pays this peer. What is spent of its vouchers the payer owes (debit of <c>peer:</c>), through the
-/// channel's account to income. A voucher over more than was spent is a right, not a debt: both sides close over what was
-/// spent. What an escrow pays out settles the debt.
+/// Creates ledger entries for an incoming channel. A spent amount is debited to the payer's <c>peer:</c> account and credited to income through the channel's
+/// clearing account. The unspent part of a voucher is not a debt, because both sides close the channel at the spent amount. An escrow payout settles the debt.
 /// </summary>
 internal static class PayeePostings
 {
-    /// <summary>A channel opened: no money moves, whoever holds the deposit.</summary>
-    /// <param name="persistenceId">The entity's, which ends with the channel's id.</param>
-    /// <param name="opened">The event.</param>
+    /// <summary>Returns the posting for a newly opened channel. Opening creates no entry, regardless of where the deposit is held.</summary>
+    /// <param name="persistenceId">The entity's persistence ID, which ends with the channel ID.</param>
+    /// <param name="opened">The event that opened the channel.</param>
     public static Posting? Of(string persistenceId, PayeeChannelEvents.Opened opened) =>
         persistenceId.IndexOf("0x", StringComparison.Ordinal) is var at and >= 0 && Currency.TryParse(opened.Terms.Currency, out var currency)
             ? new Posting(
@@ -31,7 +30,7 @@ internal static class PayeePostings
             )
             : null;
 
-    /// <summary>What happened to an open channel; null when it cannot have.</summary>
+    /// <summary>Returns the posting for an event of an open channel, or null if the event is unexpected.</summary>
     public static Posting? Of(PayeeBook book, object happened) =>
         happened switch
         {
@@ -74,7 +73,7 @@ internal static class PayeePostings
     private static Posting To(PayeeBook before, PayeeBook after, string memo) =>
         new(after, Entry.Of(memo, [.. Earn(after, (Int128)after.SpentMicro - before.SpentMicro), .. Settle(before, after)]));
 
-    /// <summary>What is settled beyond what was spent is kept, and what was spent and is not settled is lost.</summary>
+    /// <summary>Returns the posting for a close. An amount settled in excess of spending is income, and spending that was not settled is written off.</summary>
     private static Posting Closed(PayeeBook before, PayeeBook after) =>
         new(after, Entry.Of("closed", [.. Earn(after, (Int128)after.SettledMicro - after.SpentMicro), .. Settle(before, after)]));
 

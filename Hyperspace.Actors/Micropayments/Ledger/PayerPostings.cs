@@ -4,15 +4,15 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Entries of a channel that this peer pays over. From the moment a voucher may leave it is owed (credit of <c>peer:</c>) and lies in
-/// the channel's account; once the payee has taken it, it is spent, and once it is known to be refused, owed no more. A
-/// deposit on a chain goes from the wallet into the escrow, and from there to the payee and back.
+/// Creates ledger entries for an outgoing channel. An issued voucher is credited to the payee's <c>peer:</c> account and debited to the channel's clearing
+/// account. The amount becomes an expense if the payee accepts the voucher, and is reversed if the payee rejects it. An on-chain deposit moves from the wallet
+/// to the escrow, and from there to the payee or back to the wallet.
 /// </summary>
 internal static class PayerPostings
 {
-    /// <summary>The payee will be asked to open a channel; nothing is owed by that.</summary>
-    /// <param name="book">The channel before it, if there is one.</param>
-    /// <param name="proposed">The event.</param>
+    /// <summary>Returns the posting for a proposed channel. A proposal creates no entry.</summary>
+    /// <param name="book">The book of the previous channel, if any.</param>
+    /// <param name="proposed">The event that proposed the channel.</param>
     public static Posting? Of(PayerBook? book, PayerChannelEvents.Proposed proposed)
     {
         var terms = proposed.Terms;
@@ -35,7 +35,7 @@ internal static class PayerPostings
             : null;
     }
 
-    /// <summary>What happened to a proposed or open channel; null when it cannot have.</summary>
+    /// <summary>Returns the posting for an event of a proposed or open channel, or null if the event is unexpected.</summary>
     public static Posting? Of(PayerBook book, object happened) =>
         happened switch
         {
@@ -100,7 +100,7 @@ internal static class PayerPostings
 
     private static Posting Resolved(PayerBook book, VoucherInFlight flying, PayerChannelEvents.Resolved e)
     {
-        // A stream that ended may have cost less than was promised for it.
+        // A completed stream can cost less than the amount signed for it.
         var paidMicro =
             !e.Accepted ? 0
             : e.CostMicro > 0 ? Math.Min(e.CostMicro, flying.PriceMicro)
@@ -112,16 +112,19 @@ internal static class PayerPostings
             SpentMicro = book.SpentMicro + paidMicro,
         };
 
-        // Owed was the price; what the payee holds may be nothing of it, or more.
+        // The price was booked as owed. Adjust it to the amount that the payee actually kept, which can be zero or more than the price.
         var owedMicro = (Int128)after.AcceptedMicro - book.AcceptedMicro - flying.PriceMicro;
         var spentBy = flying.SessionId is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
         return new Posting(after, Entry.Of(flying.Memo ?? e.RequestId, [.. Owe(book, owedMicro), .. Spend(book, paidMicro, spentBy)]));
     }
 
-    /// <summary>What was given back is not owed any more, and the session has not spent it. A closed channel was settled without it.</summary>
+    /// <summary>
+    /// Returns the posting for a refund, which reverses both the debt and the session's expense. If the channel is closed, its settlement already excluded the
+    /// refunded amount.
+    /// </summary>
     private static Posting Refunded(PayerBook book, PayerChannelEvents.Refunded e)
     {
-        // Until the channel that is to take its place is open, the one before it is in use.
+        // The previous channel stays current until its replacement is open.
         if (e.EarlierChannelId is null && book is { IsOpen: false, Before: { } before })
         {
             var posting = Refunded(before, e);
@@ -140,7 +143,10 @@ internal static class PayerPostings
         );
     }
 
-    /// <summary>The payee gets what was settled, whatever was said before, and the channel's account is empty.</summary>
+    /// <summary>
+    /// Returns the posting for a close. The payee receives the settled amount, regardless of earlier entries, and the channel's clearing account returns to
+    /// zero.
+    /// </summary>
     private static Posting Closed(PayerBook book, PayerChannelEvents.Closed e)
     {
         var owed = book.Flying.Aggregate((Int128)book.AcceptedMicro, (sum, f) => sum + f.PriceMicro);

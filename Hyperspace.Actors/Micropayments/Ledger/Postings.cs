@@ -8,28 +8,29 @@ using Hyperspace.Actors.Micropayments.Fetch;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>What an event does to the ledger.</summary>
-/// <param name="Book">What is remembered from now on of what it happened to; null: nothing.</param>
-/// <param name="Entry">The money that it moves; null: none.</param>
-/// <param name="Closed">A book that is kept beside the entity's own, because another channel has taken its place.</param>
+/// <summary>The effect of a journal event on the ledger.</summary>
+/// <param name="Book">The updated book of the event's entity, or null if no book is kept.</param>
+/// <param name="Entry">The ledger entry, or null if the event moves no money.</param>
+/// <param name="Closed">The book of a closed or replaced channel, which is stored separately from the entity's current book.</param>
 internal sealed record Posting(Book? Book, Entry? Entry = null, PayerBook? Closed = null)
 {
-    /// <summary>The tool whose income it is; null: none's.</summary>
+    /// <summary>The tool that earned the income, or null if there is none.</summary>
     public string? Tool { get; init; }
 
-    /// <summary>How many calls more this peer has sold by it.</summary>
+    /// <summary>The change in the number of calls that this peer has sold.</summary>
     public int Calls { get; init; }
 }
 
 /// <summary>
-/// From the events of the payments journal to entries. Pure and total: an event that cannot be placed is null, and is counted
-/// instead of being guessed at.
+/// Converts the events of the payments journal to postings. An event that cannot be posted returns null and is counted as skipped. This type does no I/O.
 /// </summary>
 internal static class Postings
 {
     private static readonly Posting Nothing = new((Book?)null);
 
-    /// <summary>What the book of an event is kept under: its entity's id, or that of one of the many things that the entity looks after.</summary>
+    /// <summary>
+    /// Returns the key of an event's book: the entity's persistence ID, plus a suffix if the entity manages several payments, intents or channels.
+    /// </summary>
     public static string BookIdOf(string persistenceId, object happened) =>
         happened is IChainEvent intent ? $"{persistenceId}/{intent.IntentId}"
         : happened is IFetchEvent fetch ? string.Create(CultureInfo.InvariantCulture, $"{persistenceId}/{fetch.Key}/{fetch.Number}")
@@ -38,10 +39,10 @@ internal static class Postings
         : happened is PayerChannelEvents.EarlierClosed closed ? $"{persistenceId}/{closed.ChannelId}"
         : persistenceId;
 
-    /// <summary>What an event does; null when it does not follow from what was before it.</summary>
-    /// <param name="persistenceId">Whose event it is.</param>
-    /// <param name="book">What is remembered under <see cref="BookIdOf"/>.</param>
-    /// <param name="happened">The event.</param>
+    /// <summary>Returns the posting for an event, or null if the event is inconsistent with the earlier events.</summary>
+    /// <param name="persistenceId">The persistence ID of the entity that wrote the event.</param>
+    /// <param name="book">The book that is stored under the key from <see cref="BookIdOf"/>.</param>
+    /// <param name="happened">The event to post.</param>
     public static Posting? Of(string persistenceId, Book? book, object happened) =>
         happened switch
         {
@@ -51,7 +52,7 @@ internal static class Postings
             FetchEvents.Authorized e => FetchPostings.Of(e),
             ChargeEvents.Accepted or ChargeEvents.Served => ChargePostings.Of(book as ChargeBook, happened),
 
-            // What a transfer to another chain moves is told by the two channels.
+            // The two channels of a cross-chain transfer post its amounts.
             ITransferEvent => Nothing,
             ChannelListEvents.PayerListed or ChannelListEvents.PayeeAdmitted or ChannelListEvents.PayeeReleased or ChannelListEvents.CreditLimited => Nothing,
             ChannelListEvents.MoneyMoved e => new Posting(
@@ -79,7 +80,10 @@ internal static class Postings
             },
         };
 
-    /// <summary>What a transaction moves is told by those who wanted it; its own is the fee, also when it was reverted.</summary>
+    /// <summary>
+    /// Returns the posting for a transaction event. Only the fee is posted, even for a reverted transaction. The transferred amount is posted from the
+    /// submitter's own events.
+    /// </summary>
     private static Posting? Of(IntentBook intent, object happened) =>
         happened switch
         {

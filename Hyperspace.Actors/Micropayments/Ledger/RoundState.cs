@@ -3,24 +3,24 @@ using System.Globalization;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>Which rounds were closed, and which of them the mesh does not have yet. Immutable and pure.</summary>
+/// <summary>Tracks which settlement rounds are closed and which are still unpublished. This type is immutable and does no I/O.</summary>
 internal sealed record RoundState
 {
-    /// <summary>A round as text: the beginning of its period in UTC, as <c>20261123T075000Z</c>. Rounds of older periods sort first.</summary>
+    /// <summary>The format of a round's name: the start of its period in UTC, such as <c>20261123T075000Z</c>. Names sort chronologically.</summary>
     public const string Format = "yyyyMMdd'T'HHmmss'Z'";
 
-    /// <summary>The newest round's period; −1: there is none.</summary>
+    /// <summary>The start of the latest round's period, in Unix milliseconds, or −1 if no round has been closed.</summary>
     public long LastStartMs { get; init; } = -1;
 
-    /// <summary>The journal's ordering up to which rounds reach.</summary>
+    /// <summary>The last journal position that the closed rounds cover.</summary>
     public long Through { get; init; }
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The closed rounds that have not been published yet, oldest first.</summary>
     public ImmutableList<LedgerEvents.RoundClosed> Unpublished { get; init; } = [];
 
     /// <summary>
-    /// The round that money of the time <paramref name="first"/> belongs to, when that is the first that no round has: that of its
-    /// period, or of the one after the newest round, for each period has one round at most.
+    /// Returns the start of the next round, given the time <paramref name="first"/> of the first payment that no round covers. Each period has at most one
+    /// round. If the payment's period already has a round, the result is the period after the latest round.
     /// </summary>
     public long StartOf(DateTimeOffset first, TimeSpan period)
     {
@@ -29,17 +29,19 @@ internal sealed record RoundState
         return own > LastStartMs ? own : ((LastStartMs / periodMs) + 1) * periodMs;
     }
 
-    /// <summary>Whether the round may be closed at <paramref name="now"/>: its period is over, or it is the current one and somebody wants it closed.</summary>
+    /// <summary>
+    /// Returns whether a round can be closed at <paramref name="now"/>. The round's period must have ended or, for an early close, must have started.
+    /// </summary>
     public static bool IsDue(long startMs, DateTimeOffset now, TimeSpan period, bool early)
     {
         var nowMs = now.ToUnixTimeMilliseconds();
         return early ? startMs <= nowMs : startMs + (long)period.TotalMilliseconds <= nowMs;
     }
 
-    /// <summary>The round as text.</summary>
+    /// <summary>Formats the start of a round's period as the round's name.</summary>
     public static string NameOf(long startMs) => DateTimeOffset.FromUnixTimeMilliseconds(startMs).ToString(Format, CultureInfo.InvariantCulture);
 
-    /// <summary>The beginning of a round's period; null when the text is no round.</summary>
+    /// <summary>Parses a round's name and returns the start of its period in Unix milliseconds, or null if the name is invalid.</summary>
     public static long? Parse(string name) =>
         DateTimeOffset.TryParseExact(name, Format, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var start)
             ? start.ToUnixTimeMilliseconds()
@@ -50,9 +52,9 @@ internal sealed record RoundState
         {
             LedgerEvents.RoundClosed e => this with { LastStartMs = e.StartMs, Through = e.Through, Unpublished = Unpublished.Add(e) },
             LedgerEvents.RoundPublished e => this with { Unpublished = Unpublished.RemoveAll(u => u.StartMs == e.StartMs) },
-            _ => throw new ArgumentException($"{happened.GetType().Name} cannot happen to rounds.", nameof(happened)),
+            _ => throw new ArgumentException($"Unexpected event {happened.GetType().Name} for settlement rounds.", nameof(happened)),
         };
 }
 
-/// <summary>Rounds as they are written into a snapshot.</summary>
+/// <summary>A snapshot of the state of the settlement rounds.</summary>
 internal sealed record RoundSnapshot(RoundState State);

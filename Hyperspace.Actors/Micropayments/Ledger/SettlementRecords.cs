@@ -9,31 +9,33 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>A settlement that was verified.</summary>
-/// <param name="Author">Whose.</param>
-/// <param name="Time">When it was signed, by the author's clock.</param>
-/// <param name="Content">What it says.</param>
-/// <param name="Envelope">The envelope.</param>
+/// <summary>A verified settlement record from the mesh.</summary>
+/// <param name="Author">The author's peer ID.</param>
+/// <param name="Time">The signing time, according to the author's clock.</param>
+/// <param name="Content">The parsed settlement.</param>
+/// <param name="Envelope">The signed envelope.</param>
 internal sealed record ReceivedSettlement(string Author, HybridTime Time, Settlement Content, SignedEnvelope Envelope) : ISignedRecord;
 
-/// <summary>Settlements on the mesh: how they are sealed, judged and read. Pure.</summary>
+/// <summary>Signs, validates and parses the settlement records that are published on the mesh. This type does no I/O.</summary>
 public static class SettlementRecords
 {
-    /// <summary>Largest envelope, in bytes.</summary>
+    /// <summary>The maximum size of a settlement envelope, in bytes.</summary>
     public const int MaxBytes = 96 * 1024;
 
-    /// <summary>Most lines of one part.</summary>
+    /// <summary>The maximum number of lines in one part of a round.</summary>
     public const int MaxLines = 512;
 
-    /// <summary>Most parts of one round.</summary>
+    /// <summary>The maximum number of parts in one round.</summary>
     public const int MaxParts = 64;
 
     private const int MaxPeerId = 128;
 
-    // How old a round may be that is told for the first time.
+    // The maximum age of a round when it is first received.
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
 
-    /// <summary>For the prefix <see cref="Topics.Settlements"/>: on the parent topic or the round's own.</summary>
+    /// <summary>
+    /// The validator for topics with the prefix <see cref="Topics.Settlements"/>. A settlement is valid only on the parent topic or on its round's topic.
+    /// </summary>
     internal static RecordTopic<ReceivedSettlement> Topic { get; } = new(Validate);
 
     private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedSettlement? heard)
@@ -45,8 +47,8 @@ public static class SettlementRecords
     }
 
     /// <summary>
-    /// A round's envelopes. Counterparties that are known by their address only are left out: nobody could compare, and who
-    /// pays from which address is nobody's business.
+    /// Creates the signed envelopes for a round. Counterparties that are identified only by an address are omitted, because no peer could cross-check those
+    /// lines and payer addresses are private.
     /// </summary>
     internal static IReadOnlyList<SignedEnvelope> Seal(PeerIdentity identity, LedgerEvents.RoundClosed round, HybridClock clock)
     {
@@ -80,19 +82,19 @@ public static class SettlementRecords
         ];
     }
 
-    /// <summary>The settlement in an envelope that came from anywhere; null and a reason when it does not verify or breaks a limit.</summary>
+    /// <summary>Verifies and parses an untrusted settlement envelope. Returns null and a reason if verification fails or a limit is exceeded.</summary>
     internal static ReceivedSettlement? Read(ReadOnlyMemory<byte> data, DateTimeOffset now, out string reason)
     {
         if (data.Length > MaxBytes)
         {
-            reason = $"it is over {MaxBytes} bytes";
+            reason = $"the envelope exceeds {MaxBytes} bytes";
             return null;
         }
 
         return SignedEnvelope.Open(data, now, out reason) is { } envelope ? Read(envelope, now, out reason) : null;
     }
 
-    /// <summary>The settlements that neighbours keep equal.</summary>
+    /// <summary>Creates the set of settlement records that is replicated between neighbors.</summary>
     internal static ReplicatedSet Set(Akka.Actor.IActorRef consumer) =>
         new("settlements", Topics.Settlements, MaxAge, Fits, new GossipRate(PerTrusted: 2 * MaxParts, PerStranger: MaxParts), consumer);
 
@@ -102,7 +104,7 @@ public static class SettlementRecords
     {
         if (envelope.Type != EnvelopeTypes.Settlement)
         {
-            reason = "it is no settlement";
+            reason = "the envelope is not a settlement";
             return null;
         }
 
@@ -113,7 +115,7 @@ public static class SettlementRecords
         }
         catch (InvalidProtocolBufferException e)
         {
-            reason = "the payload is no settlement: " + e.Message;
+            reason = "the payload is not a valid settlement: " + e.Message;
             return null;
         }
 
@@ -131,12 +133,12 @@ public static class SettlementRecords
             || settlement.RoundMs + (ulong)MaxAge.TotalMilliseconds < nowMs
         )
         {
-            return $"its round is not of a whole second within the last {MaxAge.TotalDays} days";
+            return $"the round must start on a whole second within the last {MaxAge.TotalDays} days";
         }
 
         if (settlement.Parts is 0 or > MaxParts || settlement.Part >= settlement.Parts || settlement.Lines.Count is 0 or > MaxLines)
         {
-            return $"a round has 1 to {MaxParts} parts of 1 to {MaxLines} lines";
+            return $"a round must have 1 to {MaxParts} parts with 1 to {MaxLines} lines each";
         }
 
         var named = new HashSet<(string, string)>(settlement.Lines.Count);
@@ -153,7 +155,7 @@ public static class SettlementRecords
                 || !named.Add((line.Counterparty, line.Currency))
             )
             {
-                return "a line names another peer and a currency, once";
+                return "each line must have a unique, valid counterparty and currency, and the counterparty cannot be the author";
             }
         }
 

@@ -5,24 +5,24 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Own rounds, and settlements that were heard. Those are bounded: of each author that this peer has dealings with the newest
-/// <see cref="MaxOfKnown"/> parts, of all strangers together the <see cref="MaxOfStrangers"/> that came last. None of them changes a balance.
+/// Stores this peer's rounds and the settlements received from other peers. The table retains the newest <see cref="MaxOfKnown"/> parts per counterparty, and
+/// the last <see cref="MaxOfStrangers"/> parts from all strangers combined. Received settlements never change a balance.
 /// </summary>
 internal sealed class SettlementTable(LedgerFile file, string self)
 {
-    /// <summary>Parts kept of an author that has an account here.</summary>
+    /// <summary>The maximum number of parts retained per author that has an account in this ledger.</summary>
     public const int MaxOfKnown = 64;
 
-    /// <summary>Parts kept of all other authors.</summary>
+    /// <summary>The maximum total number of parts retained from authors that have no account in this ledger.</summary>
     public const int MaxOfStrangers = 256;
 
-    /// <summary>Own rounds of one answer.</summary>
+    /// <summary>The maximum number of this peer's rounds in one query result.</summary>
     public const int MaxRounds = 16;
 
-    /// <summary>Heard parts of one answer.</summary>
+    /// <summary>The maximum number of received parts in one query result.</summary>
     public const int MaxHeard = 64;
 
-    /// <summary>Keeps a settlement; of two for the same place the one that was signed last.</summary>
+    /// <summary>Stores a received settlement. If the same author, round and part is already stored, the most recently signed version wins.</summary>
     public void Keep(ReceivedSettlement heard)
     {
         using var transaction = file.Connection.BeginTransaction();
@@ -61,7 +61,7 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         transaction.Commit();
     }
 
-    /// <summary>Own and heard ones, of one round or the newest, and what pairs of them say.</summary>
+    /// <summary>Returns the local and received settlements for one round or for the latest rounds, with their pairwise comparison.</summary>
     public LedgerSettlements Read(long? startMs)
     {
         var own = Own(startMs);
@@ -69,7 +69,10 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         return new LedgerSettlements(own, heard, Compare([.. own, .. heard]));
     }
 
-    /// <summary>How the lines of settlements that name each other's authors fit; each two once, an earlier settlement's author first. Pure.</summary>
+    /// <summary>
+    /// Cross-checks the lines of settlements whose authors are each other's counterparties. Each pair is reported once, with the author of the earlier
+    /// settlement first.
+    /// </summary>
     public static IReadOnlyList<SettlementPair> Compare(IReadOnlyList<SettlementView> settlements)
     {
         var lines = new Dictionary<(string Round, string Author, string Counterparty, string Currency), SettlementLineView>();
@@ -117,7 +120,7 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         return pairs;
     }
 
-    /// <summary>A round of this peer's own, as callers see it.</summary>
+    /// <summary>Converts one of this peer's rounds to the view that is returned to callers.</summary>
     public static SettlementView View(string self, LedgerEvents.RoundClosed round, bool published) =>
         new(
             self,

@@ -3,19 +3,19 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Metering;
 
 /// <summary>
-/// How much of a channel's balance one stream may use: its payer says so with every voucher, since other requests are paid
-/// from the same balance. Safe for concurrent use.
+/// The amount of a channel's balance that one stream can spend. The payer sets the allowance with each voucher, because other requests share the same balance.
+/// This type is thread-safe.
 /// </summary>
-/// <param name="limit">What the first voucher allows.</param>
+/// <param name="limit">The allowance that the first voucher grants.</param>
 internal sealed class StreamAllowance(Amount limit)
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource _raised = NewSignal();
 
-    /// <summary>What the stream may cost in all.</summary>
+    /// <summary>The maximum total cost of the stream.</summary>
     public Amount Limit { get; private set; } = limit;
 
-    /// <summary>Raises the limit; a lower one changes nothing.</summary>
+    /// <summary>Increases the limit. A lower value is ignored.</summary>
     public void Raise(Amount limit)
     {
         TaskCompletionSource raised;
@@ -33,7 +33,7 @@ internal sealed class StreamAllowance(Amount limit)
         raised.SetResult();
     }
 
-    /// <summary>Waits until the limit is at least so much; false when the time is up.</summary>
+    /// <summary>Waits until the limit reaches the specified amount. Returns false on timeout.</summary>
     public async Task<bool> WaitAsync(Amount limit, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         var deadline = Task.Delay(timeout, time, cancellationToken);

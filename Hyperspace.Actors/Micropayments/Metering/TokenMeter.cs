@@ -8,45 +8,48 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Metering;
 
-/// <summary>What becomes of a stream that is paid by the token.</summary>
+/// <summary>An event of a stream that is billed per token.</summary>
 internal abstract record MeteredEvent
 {
-    /// <summary>These tokens are paid for: deliver them.</summary>
-    /// <param name="Texts">In order.</param>
-    /// <param name="Tokens">How many of the stream are paid for, these included.</param>
-    /// <param name="Cost">What they cost together.</param>
-    /// <param name="Accepted">The highest voucher's cumulative amount.</param>
-    /// <param name="Spent">What of it is spent.</param>
+    /// <summary>A batch of tokens that is paid for and can be delivered.</summary>
+    /// <param name="Texts">The tokens, in order.</param>
+    /// <param name="Tokens">The total number of paid tokens in the stream, including this batch.</param>
+    /// <param name="Cost">The total cost of the stream so far.</param>
+    /// <param name="Accepted">The cumulative amount of the highest voucher.</param>
+    /// <param name="Spent">The part of the accepted amount that has been spent.</param>
     public sealed record Paid(IReadOnlyList<string> Texts, long Tokens, Amount Cost, Amount Accepted, Amount Spent) : MeteredEvent;
 
-    /// <summary>The stream stands still until a voucher over <paramref name="Required"/> (cumulative) comes.</summary>
+    /// <summary>The stream is paused until the payer sends a voucher for the cumulative amount <paramref name="Required"/>.</summary>
     public sealed record VoucherNeeded(Amount Required, Amount Accepted, Amount Deposit) : MeteredEvent;
 
-    /// <summary>The stream stands still until its payer allows it to cost <paramref name="Required"/>.</summary>
+    /// <summary>The stream is paused until the payer increases its allowance to <paramref name="Required"/>.</summary>
     public sealed record AllowanceNeeded(Amount Required) : MeteredEvent;
 
-    /// <summary>The stream cannot go on: no voucher came, the channel ended, or the journal failed. Nothing more is delivered.</summary>
+    /// <summary>The stream stopped because no voucher arrived, the channel closed, or the journal failed. No more tokens are delivered.</summary>
     public sealed record Stopped(Refusal Refusal, long Tokens, Amount Cost) : MeteredEvent
     {
-        /// <summary>False when tokens that were not delivered may have been journalled as paid; <c>channel.status</c> tells.</summary>
+        /// <summary>
+        /// Whether the reported cost is certain. If false, undelivered tokens may have been persisted as paid, and <c>channel.status</c> returns the actual
+        /// cost.
+        /// </summary>
         public bool IsCostKnown => Refusal.Code is not (ErrorCodes.Timeout or ErrorCodes.JournalFailed);
     }
 }
 
 /// <summary>
-/// Lets the tokens of a stream out as they are paid: what they cost is spent of the channel's balance, journalled, before they
-/// are delivered. Tokens that have gathered meanwhile share one journal write. When the balance runs short it says so,
-/// stands still, and goes on when vouchers come; whoever makes the tokens is held back by the bounded queue.
+/// Releases the tokens of a stream as they are paid for. The cost is deducted from the channel's balance and persisted before delivery, and tokens that
+/// accumulate in the meantime share one journal write. If the balance is too low, the meter requests a voucher and pauses. The bounded queue applies
+/// backpressure to the token producer.
 /// </summary>
-/// <param name="channels">The payee's channels.</param>
-/// <param name="channelId">Which of them pays.</param>
-/// <param name="payerId">Who pays.</param>
-/// <param name="streamId">Names the stream; its request id.</param>
-/// <param name="costOf">What the first so many tokens cost together.</param>
-/// <param name="timeout">How long to wait for a voucher.</param>
-/// <param name="allowance">What the payer lets this stream use; null: whatever the balance is.</param>
-/// <param name="time">The clock.</param>
-/// <param name="tool">What streams; null: it is not said.</param>
+/// <param name="channels">The shard region of the payee's channels.</param>
+/// <param name="channelId">The channel that pays for the stream.</param>
+/// <param name="payerId">The payer's ID.</param>
+/// <param name="streamId">The stream's request ID.</param>
+/// <param name="costOf">A function that returns the total cost of the first n tokens.</param>
+/// <param name="timeout">The maximum time to wait for a voucher.</param>
+/// <param name="allowance">The payer's spending limit for this stream, or null to allow the entire balance.</param>
+/// <param name="time">The time provider.</param>
+/// <param name="tool">The tool that produces the stream, or null if unspecified.</param>
 internal sealed class TokenMeter(
     IActorRef channels,
     ChannelId channelId,
@@ -59,12 +62,14 @@ internal sealed class TokenMeter(
     string? tool = null
 )
 {
-    /// <summary>Most tokens that are paid in one step: what a crash between payment and delivery may cost the payer.</summary>
+    /// <summary>
+    /// The maximum number of tokens that are paid for in one step. This limit bounds the payer's loss from a crash between payment and delivery.
+    /// </summary>
     public const int MaxBatch = 64;
 
     private long _paid;
 
-    /// <summary>Runs until the queue is complete, the stream is stopped or the token is cancelled.</summary>
+    /// <summary>Meters the stream until the queue is completed, the stream is stopped, or cancellation is requested.</summary>
     public async IAsyncEnumerable<MeteredEvent> RunAsync(ChannelReader<string> tokens, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var held = new List<string>(MaxBatch);
@@ -87,7 +92,7 @@ internal sealed class TokenMeter(
                 yield return new MeteredEvent.AllowanceNeeded(required);
                 if (!await allowance!.WaitAsync(required, timeout, time, cancellationToken).ConfigureAwait(false))
                 {
-                    yield return Stop(new Refusal(ErrorCodes.PaymentInsufficient, $"The stream may cost {allowance.Limit}, and {required} is needed."));
+                    yield return Stop(new Refusal(ErrorCodes.PaymentInsufficient, $"The stream's allowance is {allowance.Limit}, but {required} is required."));
                     yield break;
                 }
 
@@ -125,10 +130,12 @@ internal sealed class TokenMeter(
         }
     }
 
-    /// <summary>Pays for as many of the tokens as the balance allows; for one, to be told what is required, when it allows none.</summary>
+    /// <summary>
+    /// Pays for as many tokens as the balance covers. If it covers none, attempts to pay for one token so that the refusal reports the required amount.
+    /// </summary>
     private async Task<(object Reply, int Count)> PayAsync(int count)
     {
-        // Not cancelled with the stream: what may have been journalled must be answered for.
+        // Ignores the stream's cancellation: the payment may already be persisted, so its outcome must be reported.
         var reply = await MeterAsync(count).ConfigureAwait(false);
         if (count > 1 && reply is VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Standing: { } standing })
         {
@@ -147,8 +154,8 @@ internal sealed class TokenMeter(
         );
 
     /// <summary>
-    /// The most further tokens, up to <paramref name="most"/>, with which the stream costs no more than <paramref name="limit"/>; costs
-    /// only rise, so halving finds it.
+    /// Returns the largest number of additional tokens, up to <paramref name="most"/>, that keeps the stream's cost within <paramref name="limit"/>. Cost is
+    /// monotonic, so this method uses a binary search.
     /// </summary>
     private int Affordable(Amount limit, int most)
     {
@@ -170,7 +177,7 @@ internal sealed class TokenMeter(
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, "The channel did not answer in time; ask channel.status what the stream has cost.");
+            return new Refusal(ErrorCodes.Timeout, "The request to the channel timed out. Call channel.status to get the cost of the stream.");
         }
     }
 
@@ -180,7 +187,7 @@ internal sealed class TokenMeter(
             {
                 VoucherRefused refused => Late(new Refusal(refused.Code, refused.Message)),
                 Refusal refusal => Late(refusal),
-                _ => new Refusal(ErrorCodes.Internal, $"The channel answered with {reply.GetType().Name}."),
+                _ => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the channel: {reply.GetType().Name}."),
             },
             _paid,
             costOf(_paid)
@@ -190,7 +197,7 @@ internal sealed class TokenMeter(
         refusal.Code == ErrorCodes.PaymentInsufficient
             ? refusal with
             {
-                Message = $"No voucher came within {timeout.TotalSeconds:0} s. {refusal.Message}",
+                Message = $"No voucher was received within {timeout.TotalSeconds:0} s. {refusal.Message}",
             }
             : refusal;
 }

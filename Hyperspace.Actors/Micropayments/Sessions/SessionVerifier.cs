@@ -12,52 +12,54 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Sessions;
 
-/// <summary>What a session's client wants, in its payload's <c>action</c>.</summary>
+/// <summary>The operation that an MPP session client requests in the <c>action</c> field of its payload.</summary>
 internal enum SessionAction
 {
-    /// <summary>Use a channel that it opened in the escrow; the first voucher comes with it.</summary>
+    /// <summary>Starts using a channel that the client opened in the escrow. The payload includes the first voucher.</summary>
     Open,
 
-    /// <summary>The escrow holds more.</summary>
+    /// <summary>Reports that the client increased the deposit in the escrow.</summary>
     TopUp,
 
-    /// <summary>A voucher: for this request, or for a stream that stands still.</summary>
+    /// <summary>Submits a voucher for this request or for a paused stream.</summary>
     Voucher,
 
-    /// <summary>Settle what the voucher says and give back the rest.</summary>
+    /// <summary>Settles the voucher's amount and refunds the rest of the deposit.</summary>
     Close,
 }
 
-/// <summary>A wire of sessions: the draft's own over the native escrow, or mppx's <c>sessionLegacy</c> over the other one.</summary>
-/// <param name="Method">MPP's method.</param>
-/// <param name="Domain">The voucher's EIP-712 domain.</param>
+/// <summary>
+/// A variant of the MPP session protocol: either the EVM session draft with the native escrow, or mppx's <c>sessionLegacy</c> with the legacy escrow.
+/// </summary>
+/// <param name="Method">The MPP payment method.</param>
+/// <param name="Domain">The EIP-712 domain of the vouchers.</param>
 internal sealed record SessionProfile(string Method, ChannelDomain Domain)
 {
-    /// <summary>MPP's intent.</summary>
+    /// <summary>The MPP intent name for sessions.</summary>
     public const string Intent = "session";
 
-    /// <summary>Both.</summary>
+    /// <summary>All supported session profiles.</summary>
     public static IReadOnlyList<SessionProfile> All { get; } = [new(EvmCharge.Method, ChannelDomain.Native), new("tempo", ChannelDomain.Legacy)];
 
-    /// <summary>The escrow of a chain for it; null: none.</summary>
+    /// <summary>Returns the chain's escrow address for this profile, or null if the chain has no such escrow.</summary>
     public ReadOnlyMemory<byte>? EscrowOf(ChainOptions chain) => Domain == ChannelDomain.Native ? chain.Escrow : chain.LegacyEscrow;
 }
 
-/// <summary>What is streamed at a URL.</summary>
-/// <param name="Path">Path and query below the public address, which challenges are bound to.</param>
-/// <param name="UnitPrice">What the first token costs.</param>
-/// <param name="SuggestedDeposit">What a channel should hold.</param>
-/// <param name="Description">For people.</param>
-/// <param name="ChannelId">The channel that the client says it has; null when it says nothing.</param>
+/// <summary>A streaming resource that is paid for through an MPP session.</summary>
+/// <param name="Path">The path and query, relative to the public address. Challenges are bound to this value.</param>
+/// <param name="UnitPrice">The price of the first token.</param>
+/// <param name="SuggestedDeposit">The recommended deposit for a channel.</param>
+/// <param name="Description">A human-readable description of the resource.</param>
+/// <param name="ChannelId">The channel that the client claims to have, or null if the client did not specify one.</param>
 internal sealed record SessionRoute(string Path, Amount UnitPrice, Amount SuggestedDeposit, string Description, ChannelId? ChannelId);
 
-/// <summary>A credential that answers a challenge of this peer; its voucher is for the channel to verify.</summary>
-/// <param name="ChallengeId">Which challenge.</param>
-/// <param name="Profile">By which wire.</param>
-/// <param name="ChainId">On which chain.</param>
-/// <param name="Action">What is wanted.</param>
-/// <param name="ChannelId"><c>0x</c> and 64 lower-case hex digits.</param>
-/// <param name="Voucher">Null for a top-up.</param>
+/// <summary>A session credential for a challenge that this peer issued. The voucher is not verified until it reaches the channel.</summary>
+/// <param name="ChallengeId">The ID of the challenge.</param>
+/// <param name="Profile">The session protocol variant.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Action">The requested operation.</param>
+/// <param name="ChannelId">The channel ID: <c>0x</c> followed by 64 lowercase hex digits.</param>
+/// <param name="Voucher">The voucher, or null for a top-up.</param>
 internal sealed record SessionCredential(
     string ChallengeId,
     SessionProfile Profile,
@@ -68,8 +70,8 @@ internal sealed record SessionCredential(
 );
 
 /// <summary>
-/// Asks for a session and reads what comes back. Keeps nothing; challenges do not expire, since a client answers one as long as
-/// its session lasts, and what a voucher is worth is for the channel to say. Safe for concurrent use.
+/// Issues MPP session challenges and validates the credentials that clients return. Challenges do not expire, because a client reuses one for its entire
+/// session and the channel validates each voucher. This type is stateless and thread-safe.
 /// </summary>
 internal sealed class SessionVerifier(
     PayOptions options,
@@ -82,10 +84,10 @@ internal sealed class SessionVerifier(
     private const int NonceSize = 16;
     private readonly string _realm = (options.PublicUrl ?? new Uri($"http://{options.Listen}")).Authority;
 
-    /// <summary>True when a chain's token has the currency, and an escrow for it.</summary>
+    /// <summary>Returns whether any configured chain has both a token in the specified currency and an escrow.</summary>
     public bool Takes(Currency currency) => Offers(currency).Any();
 
-    /// <summary>Fresh challenges, one for each chain and wire.</summary>
+    /// <summary>Creates a new challenge for each supported chain and session profile.</summary>
     public IReadOnlyList<string> Ask(SessionRoute route)
     {
         var opaque = CanonicalJson.ToBase64Url(new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path });
@@ -111,7 +113,7 @@ internal sealed class SessionVerifier(
         ];
     }
 
-    /// <summary>Reads a credential (<c>Authorization: Payment …</c>) for a route.</summary>
+    /// <summary>Parses and validates a credential (<c>Authorization: Payment …</c>) for a route.</summary>
     public (SessionCredential? Credential, PaymentProblem? Problem) Read(string header, SessionRoute route)
     {
         if (MppCredential.Read(header) is not { } credential)
@@ -119,7 +121,7 @@ internal sealed class SessionVerifier(
             return (
                 null,
                 PaymentProblem.Malformed(
-                    "The credential is not base64url of {challenge, payload}; echo the challenge's parameters as strings, just as they came."
+                    "Invalid credential: expected base64url-encoded {challenge, payload}. Echo the challenge's parameters unchanged, as strings."
                 )
             );
         }
@@ -127,10 +129,10 @@ internal sealed class SessionVerifier(
         var challenge = credential.Challenge;
         if (challenge.Intent != SessionProfile.Intent || SessionProfile.All.FirstOrDefault(p => p.Method == challenge.Method) is not { } profile)
         {
-            return (null, PaymentProblem.Unsupported("This resource is paid by a session: evm/session or tempo/session."));
+            return (null, PaymentProblem.Unsupported("This resource requires a payment session. Use evm/session or tempo/session."));
         }
 
-        // The id holds, so what follows of the challenge is what was issued.
+        // A valid ID proves that the challenge's other parameters are unchanged since it was issued.
         if (
             !key.IsOwn(challenge)
             || challenge.Realm != _realm
@@ -139,7 +141,7 @@ internal sealed class SessionVerifier(
         {
             return (
                 null,
-                PaymentProblem.InvalidChallenge("This peer did not issue the challenge, or for another resource; answer the one of this response, unchanged.")
+                PaymentProblem.InvalidChallenge("The challenge was not issued by this peer for this resource. Use the challenge in this response, unchanged.")
             );
         }
 
@@ -153,7 +155,7 @@ internal sealed class SessionVerifier(
             || JsonObjectMembers.Of(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture)
         )
         {
-            return (null, PaymentProblem.InvalidChallenge("The price or the escrow has changed since the challenge; answer the one of this response."));
+            return (null, PaymentProblem.InvalidChallenge("The price or escrow has changed since the challenge was issued. Use the challenge in this response."));
         }
 
         var payload = credential.Payload;
@@ -162,7 +164,7 @@ internal sealed class SessionVerifier(
             || !EvmText.TryBytes(JsonObjectMembers.Of(payload, "channelId"), ChannelIds.Size, out var channelId)
         )
         {
-            return (null, PaymentProblem.Malformed("The payload has an action (open, topUp, voucher, close) and a channelId of 32 bytes."));
+            return (null, PaymentProblem.Malformed("The payload must have an action (open, topUp, voucher or close) and a 32-byte channelId."));
         }
 
         Voucher? voucher = null;
@@ -174,7 +176,7 @@ internal sealed class SessionVerifier(
                 || !EvmText.TryBytes(JsonObjectMembers.Of(payload, "signature"), Secp256k1.SignatureSize, out var signature)
             )
             {
-                return (null, PaymentProblem.Malformed("The payload has a cumulativeAmount in plain decimal digits and a signature of 65 bytes."));
+                return (null, PaymentProblem.Malformed("The payload must have a cumulativeAmount in decimal digits and a 65-byte signature."));
             }
 
             voucher = new Voucher

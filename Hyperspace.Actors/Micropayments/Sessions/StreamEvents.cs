@@ -6,17 +6,17 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Sessions;
 
-/// <summary>Server-sent events of a paid stream, and its receipt.</summary>
+/// <summary>Formats the server-sent events and the receipt of a paid stream.</summary>
 internal static class StreamEvents
 {
-    /// <summary>Content type of the stream.</summary>
+    /// <summary>The content type of the event stream.</summary>
     public const string ContentType = "text/event-stream; charset=utf-8";
 
-    /// <summary>A token.</summary>
+    /// <summary>Formats the event that delivers one token.</summary>
     public static string Message(string text) =>
         $"event: message\ndata: {text.ReplaceLineEndings("\n").Replace("\n", "\ndata: ", StringComparison.Ordinal)}\n\n";
 
-    /// <summary>The stream stands still until a voucher over <paramref name="required"/> comes by POST.</summary>
+    /// <summary>Formats the event that pauses the stream until the client POSTs a voucher for <paramref name="required"/>.</summary>
     public static string NeedVoucher(ChannelId channelId, Amount required, Amount accepted, Amount deposit) =>
         Event(
             "payment-need-voucher",
@@ -29,18 +29,18 @@ internal static class StreamEvents
             }
         );
 
-    /// <summary>The last event of a stream: what it has come to.</summary>
+    /// <summary>Formats the final event of a stream, which contains the receipt.</summary>
     public static string Receipt(MppReceipt receipt) => Event("payment-receipt", receipt.ToJson());
 
-    /// <summary>The stream cannot go on.</summary>
+    /// <summary>Formats the event that ends a stream with an error.</summary>
     public static string Error(string code, string message) => Event("error", new JsonObject { ["code"] = code, ["detail"] = message });
 
-    /// <summary>Where a channel stands, as the payee's word.</summary>
-    /// <param name="credential">What was answered.</param>
-    /// <param name="accepted">The highest voucher.</param>
-    /// <param name="spent">What of it was used.</param>
-    /// <param name="tokens">How many tokens this stream has delivered; null when it is no stream's.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Creates a receipt with the payee's view of a channel's accepted and spent amounts.</summary>
+    /// <param name="credential">The credential that the receipt responds to.</param>
+    /// <param name="accepted">The cumulative amount of the highest voucher.</param>
+    /// <param name="spent">The part of the accepted amount that has been spent.</param>
+    /// <param name="tokens">The number of tokens that the stream delivered, or null if the receipt is not for a stream.</param>
+    /// <param name="now">The current time.</param>
     public static MppReceipt ReceiptOf(SessionCredential credential, Amount accepted, Amount spent, long? tokens, DateTimeOffset now)
     {
         var details = new JsonObject

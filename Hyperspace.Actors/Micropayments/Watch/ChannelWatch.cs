@@ -5,35 +5,35 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Watch;
 
-/// <summary>What is to be done about a channel on chain that pays this peer.</summary>
+/// <summary>The action to take for an incoming on-chain channel.</summary>
 internal enum WatchStep
 {
-    /// <summary>Nothing now.</summary>
+    /// <summary>No action is needed.</summary>
     None,
 
-    /// <summary>The payer has asked to close: claim all that was accepted before the grace period ends.</summary>
+    /// <summary>Claims the full accepted amount before the grace period ends, because the payer has requested a close.</summary>
     Close,
 
-    /// <summary>Enough was accepted since the last time to be worth a transaction.</summary>
+    /// <summary>Settles the channel, because the unsettled amount is large enough to justify a transaction.</summary>
     Settle,
 }
 
-/// <summary>How the watch goes about it.</summary>
+/// <summary>The policy that determines when incoming on-chain channels are checked, settled and closed.</summary>
 internal sealed record ChannelWatch
 {
-    /// <summary>Between two looks; far below the grace period, which is <see cref="EscrowCalls.CloseGraceSeconds"/>.</summary>
+    /// <summary>The polling interval. The value must be much shorter than the grace period, <see cref="EscrowCalls.CloseGraceSeconds"/>.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Accepted and not settled micro-units that are settled.</summary>
+    /// <summary>The accepted but unsettled amount that triggers a settlement, in micro-units.</summary>
     public ulong SettleAtMicro { get; init; } = 1_000_000;
 
-    /// <summary>The next step, by how the channel stands after a look at its escrow.</summary>
+    /// <summary>Returns the action to take for a channel whose state was just refreshed from the escrow.</summary>
     public WatchStep Decide(PayeeChannelView channel) =>
         channel switch
         {
             { OnChain: false } or { Phase: ChannelPhase.Closed } => WatchStep.None,
 
-            // Said again to a channel that is closing it changes nothing, and begins anew where the closing failed.
+            // Repeating the close has no effect on a closing channel, and restarts a close that failed.
             { CloseRequestedAt: > 0 } => WatchStep.Close,
             { Phase: ChannelPhase.Open }
                 when channel.Accepted.MicroUnits > channel.Settled.MicroUnits && channel.Accepted.MicroUnits - channel.Settled.MicroUnits >= SettleAtMicro =>
@@ -41,7 +41,10 @@ internal sealed record ChannelWatch
             _ => WatchStep.None,
         };
 
-    /// <summary>The transaction that claims a voucher; null: there is none above what was settled. The same voucher is the same intent.</summary>
+    /// <summary>
+    /// Creates the transaction that claims the highest voucher, or returns null if no voucher exceeds the settled amount. The same voucher always produces the
+    /// same intent.
+    /// </summary>
     public static ChainCommands.Submit? Settle(HighestVoucher highest) =>
         highest is { OnChain: true, Voucher: { } voucher } && voucher.CumulativeMicro > highest.SettledMicro
             ? new ChainCommands.Submit(

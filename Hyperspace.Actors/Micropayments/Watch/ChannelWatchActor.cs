@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Watch;
 
 /// <summary>
-/// Looks at every channel on chain that pays this peer, at start and then at intervals, and claims in time. It keeps nothing
-/// itself: channels and chain know where they stand, and what it asks of them is idempotent.
+/// Polls every incoming on-chain channel, at startup and then periodically, and claims funds before the payer can withdraw them. The actor is stateless: the
+/// channel and chain actors hold the state, and all commands sent to them are idempotent.
 /// </summary>
 internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
 {
@@ -31,7 +31,7 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
         {
             if (done.Problem is not null)
             {
-                _log.Warning("Channels could not be watched: {0} Trying again.", done.Problem);
+                _log.Warning("Failed to check on-chain channels: {0} Will retry.", done.Problem);
             }
 
             Timers.StartSingleTimer("look", new Check(), watch.Interval);
@@ -46,7 +46,7 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
     {
         if (await (await _registry.GetAsync<ActorKeys.Channels>()).Ask<object>(new GetChannelTotals(), AskTimeout) is not ChannelTotals totals)
         {
-            return new Checked("the list of channels gave no answer.");
+            return new Checked("the channel list did not respond.");
         }
 
         foreach (var some in totals.Receiving.Where(channel => channel is { OnChain: true, Phase: not ChannelPhase.Closed }).Chunk(AtOnce))
@@ -57,7 +57,7 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
         return new Checked(null);
     }
 
-    /// <summary>What goes wrong with one channel must not keep the others from being checked.</summary>
+    /// <summary>Checks one channel and logs any failure, so that the remaining channels are still checked.</summary>
     private async Task LookAsync(ChannelId channelId)
     {
         try
@@ -65,12 +65,12 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
             var problem = await ActAsync(channelId);
             if (problem is not null)
             {
-                _log.Warning("The channel {0} was not taken care of: {1}", channelId, problem.Message);
+                _log.Warning("Failed to check or settle channel {0}: {1}", channelId, problem.Message);
             }
         }
         catch (AskTimeoutException)
         {
-            _log.Warning("The channel {0} gave no answer in time.", channelId);
+            _log.Warning("The check of channel {0} timed out.", channelId);
         }
     }
 
@@ -79,7 +79,7 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
         var channels = await _registry.GetAsync<ActorKeys.PayeeChannels>();
         if (await channels.Ask<object>(new PayeeChannelCommands.Refresh(channelId), AskTimeout) is not PayeeChannelView channel)
         {
-            return new Refusal(ErrorCodes.Timeout, "its chain cannot be asked.");
+            return new Refusal(ErrorCodes.Timeout, "the channel's chain could not be queried.");
         }
 
         switch (_watch.Decide(channel))
