@@ -7,39 +7,42 @@ using Nethereum.ABI.FunctionEncoding;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Call data for contracts. Arguments are byte[] for <c>address</c>, <c>bytes32</c> and <c>bytes</c>, text for <c>string</c>, and numbers.</summary>
+/// <summary>
+/// Encodes contract call data with the Solidity ABI. Pass byte[] for <c>address</c>, <c>bytes32</c> and <c>bytes</c>, a string for <c>string</c>, and a number
+/// for integer types.
+/// </summary>
 internal static class Abi
 {
-    /// <summary>The selector of a function such as <c>transfer(address,uint256)</c>, then its arguments.</summary>
-    /// <exception cref="ArgumentException">They are too few, too many, or not of its types.</exception>
-    /// <exception cref="AbiEncodingException">A number does not fit its type.</exception>
+    /// <summary>Encodes a call as the selector of a function, such as <c>transfer(address,uint256)</c>, followed by its arguments.</summary>
+    /// <exception cref="ArgumentException">The number or types of the arguments do not match the signature.</exception>
+    /// <exception cref="AbiEncodingException">A number is out of range for its type.</exception>
     public static byte[] Call(string signature, params object[] arguments) =>
         [.. Selector(signature), .. Encode(signature[(signature.IndexOf('(', StringComparison.Ordinal) + 1)..^1], arguments)];
 
-    /// <summary>The first 4 bytes of the hash of a signature.</summary>
+    /// <summary>Returns a function's selector: the first 4 bytes of the hash of its signature.</summary>
     public static byte[] Selector(string signature) => Keccak256.Hash(Encoding.ASCII.GetBytes(signature))[..4];
 
-    /// <summary>The arguments alone, as a constructor's follow its bytecode, of types such as <c>address,uint256</c>.</summary>
+    /// <summary>Encodes arguments without a selector, as required for constructor arguments. The types are a list such as <c>address,uint256</c>.</summary>
     public static byte[] Encode(string types, params object[] arguments)
     {
         var names = types.Split(',', StringSplitOptions.RemoveEmptyEntries);
         return names.Length == arguments.Length
             ? new ParametersEncoder().EncodeAbiTypes([.. names.Select(ABIType.CreateABIType)], [.. names.Zip(arguments, Checked)])
-            : throw new ArgumentException($"({types}) takes {names.Length} arguments, not {arguments.Length}.", nameof(arguments));
+            : throw new ArgumentException($"({types}) requires {names.Length} arguments, but got {arguments.Length}.", nameof(arguments));
     }
 
-    // Nethereum pads an address or a bytes32 that is too short; numbers it checks itself.
+    // Check lengths here, because Nethereum silently pads a short address or bytes32. Nethereum validates numbers itself.
     private static object Checked(string type, object argument) =>
         (type, argument) switch
         {
             ("address", byte[] { Length: Secp256k1.AddressSize } address) => Hex.Of(address),
             ("bytes32", byte[] { Length: 32 }) or ("bytes", byte[]) or ("string", string) => argument,
             (['u', 'i', 'n', 't', ..], BigInteger or UInt128 or ulong or int or byte) => argument,
-            _ => throw new ArgumentException($"A {argument.GetType().Name} of this size is no {type}."),
+            _ => throw new ArgumentException($"Cannot encode the {argument.GetType().Name} value as {type}: wrong type or size."),
         };
 }
 
-/// <summary>The words that a contract answered. Padding that is not zero or too few words are a <see cref="FormatException"/>.</summary>
+/// <summary>Reads the 32-byte words of a contract's return data. Throws <see cref="FormatException"/> if padding is nonzero or a word is missing.</summary>
 internal readonly ref struct AbiWords(ReadOnlySpan<byte> answer)
 {
     private readonly ReadOnlySpan<byte> _answer = answer;
@@ -57,19 +60,19 @@ internal readonly ref struct AbiWords(ReadOnlySpan<byte> answer)
         {
             0 => false,
             1 => true,
-            _ => throw new FormatException("The contract answered a bool that is neither 0 nor 1."),
+            _ => throw new FormatException("The contract returned a bool that is neither 0 nor 1."),
         };
 
     private ReadOnlySpan<byte> Padded(int index, int size)
     {
         if (_answer.Length < 32 * (index + 1))
         {
-            throw new FormatException($"The contract answered {_answer.Length} bytes, too few: is it the right contract?");
+            throw new FormatException($"The contract returned only {_answer.Length} bytes, fewer than expected. Check the contract address.");
         }
 
         var word = _answer.Slice(32 * index, 32);
         return word[..(32 - size)].ContainsAnyExcept((byte)0)
-            ? throw new FormatException("The contract answered a value that is too large.")
+            ? throw new FormatException("The contract returned a value that is too large.")
             : word[(32 - size)..];
     }
 }

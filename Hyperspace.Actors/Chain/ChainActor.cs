@@ -11,8 +11,8 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// Gets this peer's transactions onto the chains: one actor for its one wallet. For each chain with something open it goes
-/// round: ask the node, decide, journal, send. What it reads of a node never waits for another chain's.
+/// Submits this peer's transactions to the configured chains, with one actor for the peer's wallet. For each chain with pending transactions, the actor repeats
+/// a round: query the node, decide, persist, and send. Chains are polled independently, so a slow node does not delay the other chains.
 /// </summary>
 internal sealed class ChainActor : JournaledActor, IWithTimers
 {
@@ -73,7 +73,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
 
-        // What was decided did not happen: the next round decides again.
+        // The decision was not persisted, so the next round decides again.
         foreach (var chainId in _busy)
         {
             Schedule(chainId, MaxDelay);
@@ -108,7 +108,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
         else if (wait.Timeout <= TimeSpan.Zero || wait.Timeout > MaxAwait)
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Wait for a transaction for at most {MaxAwait.TotalMinutes} minutes."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"The transaction wait timeout must be greater than zero and at most {MaxAwait.TotalMinutes} minutes."));
         }
         else if (intent.IsFinal)
         {
@@ -116,7 +116,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
         else if (_waiting.Count >= MaxWaiting)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many wait for transactions; ask again."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many callers are waiting for transactions. Try again later."));
         }
         else
         {
@@ -140,7 +140,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         {
             if (_nodes.NodeOf(chainId) is null)
             {
-                Log.Warning("Transactions of chain {0} are open, and this peer is no longer set up for it: they wait until it is.", chainId);
+                Log.Warning("Chain {0} has pending transactions but is no longer configured. They will resume when the chain is configured again.", chainId);
             }
 
             Self.Tell(new CheckChain(chainId));
@@ -211,7 +211,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             }
             catch (EvmRpcException e) when (IsThereAlready(e))
             {
-                // The next look tells what became of it.
+                // The next poll determines the transaction's outcome.
             }
             catch (IOException e)
             {
@@ -232,7 +232,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             _state = _state.Sent(id, _time.GetUtcNow(), problem);
             if (problem is not null)
             {
-                Log.Warning("The transaction of {0} was not taken yet: {1}", id, problem);
+                Log.Warning("Failed to send the transaction for intent {0}; will retry: {1}", id, problem);
             }
         }
 
@@ -252,15 +252,15 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         _busy.Remove(failed.ChainId);
         if (failed.Cause is not IOException and not OperationCanceledException)
         {
-            Log.Error(failed.Cause, "Looking at chain {0} failed", failed.ChainId);
+            Log.Error(failed.Cause, "Failed to poll chain {0}", failed.ChainId);
         }
 
-        var problem = failed.Cause is IOException ? failed.Cause.Message : "The chain could not be asked; the log has more.";
+        var problem = failed.Cause is IOException ? failed.Cause.Message : "The chain could not be queried. See the log for details.";
         _state = _state.WithProblem(failed.ChainId, problem);
         var failures = _failures[failed.ChainId] = _failures.GetValueOrDefault(failed.ChainId) + 1;
         if (failures == 1)
         {
-            Log.Warning("{0} Transactions wait.", problem);
+            Log.Warning("{0} Pending transactions will be retried.", problem);
         }
 
         var delay = _times.Interval * Math.Pow(2, Math.Min(failures, 10));
@@ -290,13 +290,13 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
     }
 
-    // What nodes say when they have it, or had it.
+    // The error messages that nodes return for a transaction that is already in the mempool or was already mined.
     private static bool IsThereAlready(EvmRpcException e) =>
         ((string[])["already known", "known transaction", "already imported", "already in mempool", "nonce too low"]).Any(said =>
             e.Message.Contains(said, StringComparison.OrdinalIgnoreCase)
         );
 
-    private static Refusal Unknown(string intentId) => new(ErrorCodes.NotFound, $"No transaction was submitted as '{intentId}'.");
+    private static Refusal Unknown(string intentId) => new(ErrorCodes.NotFound, $"No transaction was submitted with intent ID '{intentId}'.");
 
     private sealed record Waiting(string IntentId, IActorRef ReplyTo);
 

@@ -2,22 +2,22 @@ using System.Numerics;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>What the journal keeps of a transaction that this peer wants.</summary>
+/// <summary>A persisted event of a transaction intent, which is this peer's request to execute a transaction exactly once.</summary>
 internal interface IChainEvent
 {
-    /// <summary>The intent.</summary>
+    /// <summary>The ID of the intent.</summary>
     string IntentId { get; }
 }
 
-/// <summary>Events of <see cref="ChainState"/>.</summary>
+/// <summary>The persisted events of <see cref="ChainState"/>.</summary>
 internal static class ChainEvents
 {
-    /// <summary>An intent, before anything is done about it.</summary>
+    /// <summary>A transaction intent was submitted. Nothing has been signed or sent yet.</summary>
     internal sealed record Submitted(string IntentId, ulong ChainId, ReadOnlyMemory<byte> To, ReadOnlyMemory<byte> Data, DateTimeOffset At) : IChainEvent;
 
     /// <summary>
-    /// A transaction was signed for it, and may be sent from now on; sent again, it is these bytes. A further one of the same
-    /// intent has the same sender and nonce and higher fees, so at most one of them is ever executed.
+    /// A transaction was signed for an intent and can now be sent. Every resend uses the same bytes. A replacement transaction has the same sender and nonce
+    /// with higher fees, so at most one transaction per intent is executed.
     /// </summary>
     internal sealed record Signed(
         string IntentId,
@@ -31,7 +31,7 @@ internal static class ChainEvents
         DateTimeOffset At
     ) : IChainEvent;
 
-    /// <summary>One of its transactions was executed, with as many confirmations as the chain asks for.</summary>
+    /// <summary>One of an intent's transactions was executed and has the required number of confirmations.</summary>
     internal sealed record Executed(
         string IntentId,
         ReadOnlyMemory<byte> Hash,
@@ -43,6 +43,6 @@ internal static class ChainEvents
         DateTimeOffset At
     ) : IChainEvent;
 
-    /// <summary>It will not be executed: the contract refuses it, or another program has used its nonce.</summary>
+    /// <summary>An intent will never be executed, because the contract reverts the call or another program used its nonce.</summary>
     internal sealed record Rejected(string IntentId, string Reason, DateTimeOffset At) : IChainEvent;
 }

@@ -10,10 +10,10 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Wires the configured chains into a peer.</summary>
+/// <summary>Extension methods that add the configured chains to a peer.</summary>
 public static class ChainExtensions
 {
-    /// <summary>Adds <see cref="IChains"/> of <see cref="PeerOptions.Chains"/>.</summary>
+    /// <summary>Registers the <see cref="IChains"/> service for <see cref="PeerOptions.Chains"/>.</summary>
     public static IServiceCollection AddChains(this IServiceCollection services)
     {
         services.TryAddSingleton<EvmChains>();
@@ -23,12 +23,12 @@ public static class ChainExtensions
     }
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Chain"/>, which goes on with what the journal has open. Call it after the engine. Needs
-    /// <see cref="AddChains"/>, <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> among the services.
+    /// Registers <see cref="ActorKeys.Chain"/>, which resumes the pending transactions in the journal. Call this method after registering the engine. Requires
+    /// <see cref="AddChains"/> and the <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
     /// </summary>
     public static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder) => builder.WithChains(new ChainTimes());
 
-    /// <summary>As above, with another timeout.</summary>
+    /// <summary>Registers <see cref="ActorKeys.Chain"/> with custom polling and retry intervals.</summary>
     internal static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder, ChainTimes times) =>
         builder
             .WithJournalFormat("hyperspace-chain", SerializerIds.Chain, ChainJournal.Format)

@@ -5,42 +5,45 @@ using Hyperspace.Contracts.Chain;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>A transaction that this peer wants, and how far it has come.</summary>
-/// <param name="TransactionRequest">What was asked for; its data is dropped once it is final.</param>
+/// <summary>A request to execute a transaction exactly once, together with its progress.</summary>
+/// <param name="TransactionRequest">The submitted request. The call data is discarded when the intent is final.</param>
 internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
 {
-    /// <summary>Hash of what was asked for: the same id must not be used for something else, also long after.</summary>
+    /// <summary>The hash of the request, which prevents the intent ID from ever being reused for a different transaction.</summary>
     public required ReadOnlyMemory<byte> Content { get; init; }
 
-    /// <summary>What was signed for it, the newest last; all of one sender and nonce.</summary>
+    /// <summary>The signed transactions, oldest first. All have the same sender and nonce.</summary>
     public ImmutableList<ChainEvents.Signed> Signed { get; init; } = [];
 
-    /// <summary>How it ended.</summary>
+    /// <summary>The execution result, or null if the intent has not been executed.</summary>
     public ChainEvents.Executed? Executed { get; init; }
 
-    /// <summary>Why it will not be executed.</summary>
+    /// <summary>The reason that the intent will never be executed, or null if it was not rejected.</summary>
     public string? RejectedBecause { get; init; }
 
-    /// <summary>When the newest was last sent by this process; null: not yet. Not journalled.</summary>
+    /// <summary>The time at which this process last sent the newest transaction, or null if it has not sent it. This value is not persisted.</summary>
     public DateTimeOffset? SentAt { get; init; }
 
-    /// <summary>The head of the chain when its nonce was first seen used by none of its transactions. Not journalled.</summary>
+    /// <summary>
+    /// The block number at which the intent's nonce was first seen to be used by a foreign transaction, or null if there is no conflict. This value is not
+    /// persisted.
+    /// </summary>
     public ulong? CrowdedOutSince { get; init; }
 
-    /// <summary>What went wrong last while it was on its way. Not journalled.</summary>
+    /// <summary>The most recent error while the intent was pending. This value is not persisted.</summary>
     public string? Problem { get; init; }
 
     public string Id => TransactionRequest.IntentId;
 
     public bool IsFinal => Executed is not null || RejectedBecause is not null;
 
-    /// <summary>Signed, so perhaps sent, and not final.</summary>
+    /// <summary>Whether the intent is signed, and therefore possibly sent, but not final.</summary>
     public bool IsInFlight => !IsFinal && !Signed.IsEmpty;
 
-    /// <summary>Not signed yet.</summary>
+    /// <summary>Whether the intent is waiting to be signed.</summary>
     public bool IsWaiting => !IsFinal && Signed.IsEmpty;
 
-    /// <summary>As callers see it.</summary>
+    /// <summary>Converts the intent to the view that is returned to callers.</summary>
     public ChainIntentView View()
     {
         var status = Executed is { } executed
@@ -59,24 +62,24 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
             Executed?.BlockNumber,
             Executed?.GasUsed,
             Executed?.FeeWei.ToString(CultureInfo.InvariantCulture),
-            status == ChainIntentStatus.Reverted ? "The contract reverted it." : RejectedBecause ?? (status == ChainIntentStatus.Pending ? Problem : null)
+            status == ChainIntentStatus.Reverted ? "The contract reverted the transaction." : RejectedBecause ?? (status == ChainIntentStatus.Pending ? Problem : null)
         );
     }
 }
 
-/// <summary>What is asked of a chain's node before the next decision.</summary>
-/// <param name="ChainId">The chain.</param>
-/// <param name="InFlight">Intents whose transactions may have been executed.</param>
-/// <param name="Next">The intent to sign next; null: none, or too many are in flight.</param>
+/// <summary>The data to request from a chain's node before the next decision.</summary>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="InFlight">The intents whose transactions may have been executed.</param>
+/// <param name="Next">The next intent to sign, or null if there is none or too many intents are in flight.</param>
 internal sealed record ChainQuery(ulong ChainId, IReadOnlyList<ChainIntent> InFlight, ChainIntent? Next);
 
-/// <summary>What the node answered to <see cref="ChainQuery"/>; whatever it did not answer is null or absent.</summary>
-/// <param name="Head">Number of the latest block.</param>
-/// <param name="LatestCount">The wallet's nonce in the latest block's state.</param>
-/// <param name="PendingCount">With those that wait.</param>
-/// <param name="Price">What gas costs.</param>
-/// <param name="MinedTransactions">The transaction of an intent that is in a block, by intent.</param>
-/// <param name="Estimate">What the next intent would take.</param>
+/// <summary>The node's response to a <see cref="ChainQuery"/>. Data that the node did not return is null or absent.</summary>
+/// <param name="Head">The number of the latest block.</param>
+/// <param name="LatestCount">The wallet's transaction count (next nonce) at the latest block.</param>
+/// <param name="PendingCount">The wallet's transaction count, including pending transactions.</param>
+/// <param name="Price">The current gas price.</param>
+/// <param name="MinedTransactions">The transactions that are included in a block, keyed by intent ID.</param>
+/// <param name="Estimate">The gas estimate for the next intent.</param>
 internal sealed record ChainQueryResult(
     ulong Head,
     ulong LatestCount,
@@ -86,37 +89,37 @@ internal sealed record ChainQueryResult(
     GasEstimate? Estimate
 );
 
-/// <summary>A transaction that was executed.</summary>
-/// <param name="Hash">Which one.</param>
-/// <param name="Receipt">Where and how.</param>
-/// <param name="IsCanonical">The block at that height is still the same.</param>
+/// <summary>A transaction that is included in a block.</summary>
+/// <param name="Hash">The transaction hash.</param>
+/// <param name="Receipt">The transaction receipt.</param>
+/// <param name="IsCanonical">Whether the transaction's block is still on the canonical chain.</param>
 internal sealed record MinedTransaction(ReadOnlyMemory<byte> Hash, EvmReceipt Receipt, bool IsCanonical);
 
-/// <summary>What an intent would take.</summary>
-/// <param name="IntentId">The intent.</param>
-/// <param name="Gas">Gas; null: the node did not say.</param>
-/// <param name="Revert">Why the contract refuses it.</param>
-/// <param name="Problem">Why the node gave no estimate.</param>
+/// <summary>The result of estimating gas for an intent.</summary>
+/// <param name="IntentId">The ID of the intent.</param>
+/// <param name="Gas">The estimated gas, or null if the node returned no estimate.</param>
+/// <param name="Revert">The revert reason, if the contract reverted the call.</param>
+/// <param name="Problem">The node's error, if the estimate failed for another reason.</param>
 internal sealed record GasEstimate(string IntentId, ulong? Gas, string? Revert = null, string? Problem = null);
 
-/// <summary>What is to be done after <see cref="ChainQueryResult"/>.</summary>
-/// <param name="Events">To be journalled first, all at once.</param>
-/// <param name="Send">Then the intents whose newest transaction is to be sent.</param>
-/// <param name="State">The state with what was noticed and is not journalled; the events come on top.</param>
+/// <summary>The actions to take in response to a <see cref="ChainQueryResult"/>.</summary>
+/// <param name="Events">The events to persist first, in a single write.</param>
+/// <param name="Send">The intents whose newest transaction is sent after the events are persisted.</param>
+/// <param name="State">The state with transient observations applied. The events are applied on top of this state.</param>
 internal sealed record ChainDecision(IReadOnlyList<IChainEvent> Events, IReadOnlyList<string> Send, ChainState State);
 
-/// <summary>How patient the chain actor is.</summary>
+/// <summary>The polling and retry settings of the chain actor.</summary>
 internal sealed record ChainTimes
 {
-    /// <summary>Between two looks at a chain on which something is in flight.</summary>
+    /// <summary>The polling interval for a chain that has in-flight transactions.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>A transaction that was not executed is sent again, in case it was lost.</summary>
+    /// <summary>The time after which an unmined transaction is resent, in case it was dropped.</summary>
     public TimeSpan ResendAfter { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>The first in the queue that was not executed is replaced by one with higher fees.</summary>
+    /// <summary>The time after which the unmined transaction with the lowest nonce is replaced by one with higher fees.</summary>
     public TimeSpan BumpAfter { get; init; } = TimeSpan.FromSeconds(45);
 
-    /// <summary>Blocks in which a nonce must have been used by none of our transactions before that is believed.</summary>
+    /// <summary>The number of blocks for which a nonce must appear to be used by a foreign transaction before the intent is rejected.</summary>
     public ulong CrowdedOutBlocks { get; init; } = 64;
 }

@@ -5,10 +5,10 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Chain transactions in the payments journal (<c>chain_journal.proto</c>).</summary>
+/// <summary>The payments journal serialization (<c>chain_journal.proto</c>) for chain transactions.</summary>
 internal static class ChainJournal
 {
-    /// <summary>Every event.</summary>
+    /// <summary>The journal format for all chain transaction events.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<ChainEvents.Submitted, IntentSubmittedV1>("chain-submitted:1", ToMessage, ToRecord)

@@ -1,11 +1,11 @@
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>How many transactions are on their way.</summary>
+/// <summary>The limits on pending chain transactions.</summary>
 internal static class ChainLimits
 {
-    /// <summary>Transactions that wait or are in flight at once: each is journalled and looked after until it is final.</summary>
+    /// <summary>The maximum number of queued and in-flight transactions. Each transaction is persisted and tracked until it is final.</summary>
     public const int OpenTransactions = 1000;
 
-    /// <summary>Transactions in flight at once on one chain; nodes drop more than a few of one account.</summary>
+    /// <summary>The maximum number of in-flight transactions per chain. Nodes drop transactions if one account has too many pending.</summary>
     public const int InFlight = 16;
 }

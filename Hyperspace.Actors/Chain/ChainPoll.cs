@@ -4,15 +4,18 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>One look at a chain: what it says of each intent in flight.</summary>
+/// <summary>Evaluates the result of one chain poll for each in-flight intent, and signs new and replacement transactions.</summary>
 internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult answers, IWallet wallet, ChainTimes times, DateTimeOffset now)
 {
-    // More would only swell the journal; the last one is sent on and on.
+    // More replacements would only grow the journal. The last one is resent indefinitely.
     private const int MaxReplacements = 20;
 
-    /// <summary>What happened to an intent in flight, whether its newest transaction is to be sent, and the intent with what was noticed.</summary>
-    /// <param name="intent">The intent.</param>
-    /// <param name="isFirst">It has the lowest nonce: the others wait for it, so it alone is worth a higher fee.</param>
+    /// <summary>
+    /// Evaluates an in-flight intent. Returns the event to persist (if any), whether to send the newest transaction, and the intent with updated transient
+    /// state.
+    /// </summary>
+    /// <param name="intent">The in-flight intent.</param>
+    /// <param name="isFirst">Whether the intent has the lowest nonce. That intent blocks all others, so it is the only one whose fee is increased.</param>
     public (IChainEvent? Happened, bool Send, ChainIntent Noticed) Follow(ChainIntent intent, bool isFirst)
     {
         var newest = intent.Signed[^1];
@@ -24,12 +27,12 @@ internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult answers, IW
 
         if (answers.LatestCount > newest.Nonce && newest.From.Span.SequenceEqual(wallet.Address.Span))
         {
-            // The node may lag behind itself, or the chain be about to take it back: only blocks on end are believed.
+            // The node may be inconsistent, or the chain may reorganize. Trust a nonce conflict only after it lasts for many consecutive blocks.
             var since = Math.Min(intent.CrowdedOutSince ?? answers.Head, answers.Head);
             var noticed = intent with { CrowdedOutSince = since };
             return answers.Head - since >= times.CrowdedOutBlocks + (ulong)chain.Confirmations
                 ? (
-                    new ChainEvents.Rejected(intent.Id, $"Another program used nonce {newest.Nonce} of this peer's wallet; nothing of this was executed.", now),
+                    new ChainEvents.Rejected(intent.Id, $"Another program used nonce {newest.Nonce} of this peer's wallet. The transaction was not executed.", now),
                     false,
                     noticed
                 )
@@ -45,7 +48,7 @@ internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult answers, IW
         return (null, intent.SentAt is not { } sent || now - sent >= times.ResendAfter, intent);
     }
 
-    /// <summary>Signs the first transaction of an intent.</summary>
+    /// <summary>Signs the first transaction for an intent.</summary>
     public ChainEvents.Signed Sign(ChainIntent intent, ulong nonce, ulong gas)
     {
         var priority = BigInteger.Min(answers.Price.PriorityFee, chain.MaxFeePerGasWei);

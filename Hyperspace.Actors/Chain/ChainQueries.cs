@@ -1,13 +1,13 @@
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Asks a node what a <see cref="ChainQuery"/> needs.</summary>
+/// <summary>Executes a <see cref="ChainQuery"/> against a node.</summary>
 internal static class ChainQueries
 {
-    /// <summary>The answers.</summary>
-    /// <exception cref="IOException">The node could not be asked; nothing is known.</exception>
+    /// <summary>Reads the latest block, nonces, gas price, receipts and gas estimate that a query needs.</summary>
+    /// <exception cref="IOException">The node could not be queried. No partial result is available.</exception>
     public static async Task<ChainQueryResult> AskAsync(IEvmNode node, ReadOnlyMemory<byte> wallet, ChainQuery questions, CancellationToken cancellationToken)
     {
-        // The head comes first: what is seen later is at least as deep as it says.
+        // Read the head first, so that the confirmation counts of later receipts are never overestimated.
         var head = await node.BlockNumberAsync(cancellationToken);
         var latest = await node.TransactionCountAsync(wallet, pending: false, cancellationToken);
         var pending = await node.TransactionCountAsync(wallet, pending: true, cancellationToken);

@@ -9,36 +9,36 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// The transactions that this peer wants, on all chains. An intent gets one nonce for ever: it is journalled with the signed
-/// transaction before that is sent, so whatever is lost, repeated or reorganised, it is executed at most once; and it is
-/// sent until it is, so in the end it is executed exactly once.
+/// The state of this peer's transaction intents on all chains. Each intent gets one permanent nonce, which is persisted with the signed transaction before it
+/// is sent. An intent is therefore executed at most once despite lost messages, duplicates or reorganizations. The transaction is resent until it is mined,
+/// which makes execution exactly-once.
 /// </summary>
 internal sealed record ChainState
 {
     private const int MaxIdLength = 160;
     private const int MaxDataBytes = 64 * 1024;
 
-    // A replacement must pay a tenth more to be taken (go-ethereum's price bump); an eighth is asked by others.
+    // go-ethereum accepts a replacement only with a fee increase of 10%, and other clients require 12.5%.
     private const int BumpPercent = 25;
 
-    /// <summary>All of them, by id.</summary>
+    /// <summary>All intents, keyed by ID.</summary>
     public ImmutableDictionary<string, ChainIntent> Intents { get; init; } = ImmutableDictionary<string, ChainIntent>.Empty;
 
-    /// <summary>Those that are not final, in the order in which they were submitted.</summary>
+    /// <summary>The IDs of the intents that are not final, in submission order.</summary>
     public ImmutableList<string> Open { get; init; } = [];
 
-    /// <summary>The lowest nonce that was never signed with, by chain and sender.</summary>
+    /// <summary>The lowest unused nonce, keyed by chain and sender.</summary>
     public ImmutableDictionary<(ulong ChainId, string From), ulong> NextNonces { get; init; } = ImmutableDictionary<(ulong, string), ulong>.Empty;
 
-    /// <summary>The intent with this id.</summary>
+    /// <summary>Returns the intent with the specified ID, or null if there is none.</summary>
     public ChainIntent? Find(string intentId) => Intents.GetValueOrDefault(intentId);
 
-    /// <summary>Journal this; or nothing when it is there already.</summary>
+    /// <summary>Validates a submission and returns the event to persist or a refusal. Both are null if the same intent was already submitted.</summary>
     public (ChainEvents.Submitted? Event, Refusal? Refusal) Decide(ChainCommands.Submit submit, IChains chains, DateTimeOffset now)
     {
         if (submit.IntentId.Length is 0 or > MaxIdLength)
         {
-            return (null, new Refusal(ErrorCodes.InvalidParams, $"An intent's id has 1 to {MaxIdLength} characters."));
+            return (null, new Refusal(ErrorCodes.InvalidParams, $"The intent ID must be 1 to {MaxIdLength} characters long."));
         }
 
         if (
@@ -52,7 +52,8 @@ internal sealed record ChainState
                 null,
                 new Refusal(
                     ErrorCodes.InvalidParams,
-                    $"A transaction goes to an address (0x and 40 hex digits) with call data (0x and whole bytes, at most {MaxDataBytes})."
+                    $"Invalid transaction: expected a recipient address (0x and 40 hex digits) and call data (0x and at most {MaxDataBytes} "
+                        + $"hex-encoded bytes)."
                 )
             );
         }
@@ -66,7 +67,7 @@ internal sealed record ChainState
         {
             return known.Content.Span.SequenceEqual(ContentOf(submit.ChainId, to, data))
                 ? (null, null)
-                : (null, new Refusal(ErrorCodes.Conflict, $"The intent '{submit.IntentId}' was used for another transaction; give this one an id of its own."));
+                : (null, new Refusal(ErrorCodes.Conflict, $"Intent ID '{submit.IntentId}' was already used for a different transaction. Use a new intent ID."));
         }
 
         return Open.Count >= ChainLimits.OpenTransactions
@@ -74,13 +75,13 @@ internal sealed record ChainState
                 null,
                 new Refusal(
                     ErrorCodes.RateLimited,
-                    $"{ChainLimits.OpenTransactions} transactions wait for their chains already; try again when some are final."
+                    $"Too many transactions are pending (maximum {ChainLimits.OpenTransactions}). Try again when some are final."
                 )
             )
             : (new ChainEvents.Submitted(submit.IntentId, submit.ChainId, to, data, now), null);
     }
 
-    /// <summary>What to ask a chain's node; null: nothing is open there.</summary>
+    /// <summary>Creates the query for a chain's node, or returns null if the chain has no pending intents.</summary>
     public ChainQuery? Ask(ulong chainId)
     {
         var open = Open.Select(id => Intents[id]).Where(i => i.TransactionRequest.ChainId == chainId).ToList();
@@ -88,7 +89,7 @@ internal sealed record ChainState
         return open.Count == 0 ? null : new ChainQuery(chainId, inFlight, inFlight.Count < ChainLimits.InFlight ? open.Find(i => i.IsWaiting) : null);
     }
 
-    /// <summary>What to do after the node's answers to <see cref="Ask"/>.</summary>
+    /// <summary>Decides which events to persist and which transactions to send, given the node's response to the query from <see cref="Ask"/>.</summary>
     public ChainDecision Decide(ChainQuery asked, ChainQueryResult answers, ChainOptions chain, IWallet wallet, ChainTimes times, DateTimeOffset now)
     {
         var poll = new ChainPoll(chain, answers, wallet, times, now);
@@ -96,7 +97,7 @@ internal sealed record ChainState
         var events = new List<IChainEvent>();
         var send = new List<string>();
 
-        // Answers may come late, after a restart of the actor: what counts is where the intents stand now.
+        // A response can arrive late, after an actor restart, so use the current state of the intents.
         var inFlight = asked.InFlight.Select(i => Intents[i.Id]).Where(i => i.IsInFlight).ToList();
         var lowest = inFlight.Count == 0 ? null : inFlight.MinBy(i => i.Signed[^1].Nonce);
         foreach (var intent in inFlight)
@@ -125,7 +126,7 @@ internal sealed record ChainState
             }
             else if (estimate.Revert is not null && !Open.Any(id => Intents[id].IsInFlight && Intents[id].TransactionRequest.ChainId == chain.ChainId))
             {
-                // With others ahead it may only be too early.
+                // Reject only if nothing is in flight. Otherwise the call may succeed after the earlier transactions are mined.
                 events.Add(new ChainEvents.Rejected(next.Id, estimate.Revert, now));
             }
             else
@@ -137,7 +138,7 @@ internal sealed record ChainState
         return new ChainDecision(events, send, state);
     }
 
-    /// <summary>The state after an event.</summary>
+    /// <summary>Returns the state after applying an event.</summary>
     public ChainState Apply(IChainEvent happened) =>
         happened switch
         {
@@ -155,18 +156,18 @@ internal sealed record ChainState
             },
             ChainEvents.Executed e => Close(e.IntentId, i => i with { Executed = e }),
             ChainEvents.Rejected e => Close(e.IntentId, i => i with { RejectedBecause = e.Reason }),
-            _ => throw new InvalidOperationException($"{happened.GetType()} is no event of a chain's transactions."),
+            _ => throw new InvalidOperationException($"Unexpected event {happened.GetType()} for chain transactions."),
         };
 
-    /// <summary>The node was handed an intent's newest transaction, or was not.</summary>
+    /// <summary>Records an attempt to send an intent's newest transaction, with the error if the attempt failed.</summary>
     public ChainState Sent(string intentId, DateTimeOffset at, string? problem) =>
         Find(intentId) is { IsFinal: false } ? With(intentId, i => i with { SentAt = at, Problem = problem }) : this;
 
-    /// <summary>The node of this chain could not be asked.</summary>
+    /// <summary>Records a node error on every pending intent of a chain.</summary>
     public ChainState WithProblem(ulong chainId, string problem) =>
         Open.Where(id => Intents[id].TransactionRequest.ChainId == chainId).Aggregate(this, (state, id) => state.With(id, i => i with { Problem = problem }));
 
-    /// <summary>Fees of a replacement: at least a quarter above those before.</summary>
+    /// <summary>Returns the minimum fee for a replacement transaction, which is more than 25% above the previous fee.</summary>
     internal static BigInteger Bumped(BigInteger fee) => (fee * (100 + BumpPercent) / 100) + 1;
 
     private static byte[] ContentOf(ulong chainId, ReadOnlySpan<byte> to, ReadOnlySpan<byte> data) =>
@@ -178,7 +179,7 @@ internal sealed record ChainState
             Intents = Intents.SetItem(intentId, change(Intents[intentId])),
         };
 
-    // What is final is kept for ever under its id, but small.
+    // Final intents are retained forever, so drop their large fields.
     private ChainState Close(string intentId, Func<ChainIntent, ChainIntent> change) =>
         With(intentId, i => change(i) with { TransactionRequest = i.TransactionRequest with { Data = default }, Signed = [], Problem = null }) with
         {
@@ -186,14 +187,14 @@ internal sealed record ChainState
         };
 }
 
-/// <summary>Refusals of more than one room.</summary>
+/// <summary>The chain-related refusals that several components share.</summary>
 internal static class ChainRefusals
 {
-    /// <summary>This peer is not set up for the chain.</summary>
+    /// <summary>Returns the refusal for a chain that this peer is not configured for.</summary>
     public static Refusal NotConfigured(ulong chainId) =>
         new(
             ErrorCodes.ChainNotConfigured,
-            $"This peer is not set up for chain {chainId}. "
-                + "Describe it in chains.json in the data directory, or in a file given by 'start --chains FILE', and start the peer again."
+            $"Chain {chainId} is not configured on this peer. "
+                + $"Add it to chains.json in the data directory, or to a file passed with 'start --chains FILE', and restart the peer."
         );
 }

@@ -3,18 +3,18 @@ using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>How a configured chain does, and whether the wallet has what it needs there.</summary>
-/// <param name="Chain">Its name.</param>
-/// <param name="Problem">Why it cannot be used, without any part of its address; null: it can.</param>
-/// <param name="HasGas">Whether the wallet can pay for a transaction.</param>
-/// <param name="HasTokens">Whether the wallet has anything of the chain's token.</param>
+/// <summary>The health of a configured chain, and whether the wallet is funded on it.</summary>
+/// <param name="Chain">The name of the chain.</param>
+/// <param name="Problem">The reason that the chain is unavailable, or null if it is available. The message never contains any part of the RPC URL.</param>
+/// <param name="HasGas">Whether the wallet has native currency to pay for gas.</param>
+/// <param name="HasTokens">Whether the wallet has a nonzero balance of the chain's token.</param>
 public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = true, bool HasTokens = true)
 {
-    /// <summary>Asks a chain's node now; needs no peer.</summary>
-    /// <param name="chain">The chain.</param>
-    /// <param name="wallet">The address, 20 bytes.</param>
-    /// <param name="timeout">For each of three questions.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Queries a chain's node for its status. A running peer is not required.</summary>
+    /// <param name="chain">The chain to check.</param>
+    /// <param name="wallet">The wallet's 20-byte address.</param>
+    /// <param name="timeout">The timeout for each of the three RPC requests.</param>
+    /// <param name="cancellationToken">A token that cancels the operation.</param>
     public static async Task<ChainStatus> ReadAsync(ChainOptions chain, ReadOnlyMemory<byte> wallet, TimeSpan timeout, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(chain);

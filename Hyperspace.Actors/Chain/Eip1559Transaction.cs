@@ -5,14 +5,14 @@ using Nethereum.Model;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>An EIP-1559 transaction (type 2) with an empty access list and no value: this peer moves tokens, never ether.</summary>
-/// <param name="ChainId">EIP-155 id.</param>
-/// <param name="Nonce">The sender's.</param>
-/// <param name="MaxPriorityFeePerGas">Wei that the block's proposer gets per gas.</param>
-/// <param name="MaxFeePerGas">Wei per gas at most, base fee included.</param>
-/// <param name="GasLimit">Gas at most.</param>
-/// <param name="To">The contract, 20 bytes; empty: the data is the code of a new contract.</param>
-/// <param name="Data">Call data.</param>
+/// <summary>An EIP-1559 (type 2) transaction with an empty access list and zero value. This peer transfers only tokens, never ether.</summary>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Nonce">The sender's nonce.</param>
+/// <param name="MaxPriorityFeePerGas">The maximum tip for the block's proposer, in wei per gas.</param>
+/// <param name="MaxFeePerGas">The maximum total fee, including the base fee, in wei per gas.</param>
+/// <param name="GasLimit">The maximum amount of gas that the transaction can use.</param>
+/// <param name="To">The 20-byte contract address, or empty to deploy the data as a new contract.</param>
+/// <param name="Data">The call data.</param>
 internal sealed record Eip1559Transaction(
     ulong ChainId,
     ulong Nonce,
@@ -23,7 +23,7 @@ internal sealed record Eip1559Transaction(
     ReadOnlyMemory<byte> Data
 )
 {
-    /// <summary>Signs it with the wallet that sends it.</summary>
+    /// <summary>Signs the transaction with the sender's wallet.</summary>
     public SignedTransaction Sign(IWallet wallet)
     {
         var transaction = new Transaction1559(
@@ -43,7 +43,7 @@ internal sealed record Eip1559Transaction(
     }
 }
 
-/// <summary>A transaction as it is sent.</summary>
-/// <param name="Raw">What <c>eth_sendRawTransaction</c> takes.</param>
-/// <param name="Hash">Its 32-byte hash.</param>
+/// <summary>A signed, encoded transaction that is ready to send.</summary>
+/// <param name="Raw">The encoded bytes to pass to <c>eth_sendRawTransaction</c>.</param>
+/// <param name="Hash">The 32-byte transaction hash.</param>
 internal sealed record SignedTransaction(ReadOnlyMemory<byte> Raw, ReadOnlyMemory<byte> Hash);

@@ -3,15 +3,15 @@ using Hyperspace.Actors.Evm;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// Call data for the escrow contract (<c>contracts/src/PaymentEscrow.sol</c>), and its answers. Addresses are 20 bytes,
-/// ids and salts 32, amounts token units, signatures 65 bytes <c>r ‖ s ‖ v</c>.
+/// Encodes calls to the escrow contract (<c>contracts/src/PaymentEscrow.sol</c>) and decodes its return data. Addresses are 20 bytes, IDs and salts are 32
+/// bytes, amounts are in token units, and signatures are 65 bytes (<c>r ‖ s ‖ v</c>).
 /// </summary>
 internal static class EscrowCalls
 {
-    /// <summary>Seconds between a payer's request to close and its withdrawal: the payee must claim before.</summary>
+    /// <summary>The grace period between a payer's close request and its withdrawal, in seconds. The payee must claim its funds within this period.</summary>
     public const ulong CloseGraceSeconds = 15 * 60;
 
-    /// <summary>Opens a channel from the sender, who has approved the deposit.</summary>
+    /// <summary>Encodes a call that opens a channel funded by the sender. The sender must have approved the deposit.</summary>
     public static byte[] Open(
         ReadOnlySpan<byte> payee,
         ReadOnlySpan<byte> token,
@@ -21,8 +21,8 @@ internal static class EscrowCalls
     ) => Abi.Call("open(address,address,uint128,bytes32,address)", payee.ToArray(), token.ToArray(), deposit, salt.ToArray(), authorizedSigner.ToArray());
 
     /// <summary>
-    /// Opens a channel from the authorization's signer. The authorization is one of <c>receiveWithAuthorization</c> to the
-    /// escrow (<see cref="TransferAuthorization.ReceiveDigest"/>) whose nonce is the channel's id.
+    /// Encodes a call that opens a channel funded by the signer of an authorization. The authorization must be a <c>receiveWithAuthorization</c> to the escrow
+    /// (<see cref="TransferAuthorization.ReceiveDigest"/>) with the channel ID as its nonce.
     /// </summary>
     public static byte[] OpenWithAuthorization(
         ReadOnlySpan<byte> payee,
@@ -48,13 +48,13 @@ internal static class EscrowCalls
             signature[32..64].ToArray()
         );
 
-    /// <summary>Adds to a channel's deposit from the payer, who has approved it; a pending close request is cancelled.</summary>
+    /// <summary>Encodes a call that adds to a channel's deposit and cancels any pending close request. The payer must have approved the amount.</summary>
     public static byte[] TopUp(ReadOnlySpan<byte> channelId, UInt128 additionalDeposit) =>
         Abi.Call("topUp(bytes32,uint256)", channelId.ToArray(), additionalDeposit);
 
     /// <summary>
-    /// As <see cref="TopUp"/>, on the payer's <c>receiveWithAuthorization</c> to the escrow whose nonce is <see cref="TopUpNonce"/> of this
-    /// salt.
+    /// Encodes a <see cref="TopUp"/> that is funded by the payer's <c>receiveWithAuthorization</c> to the escrow. The authorization's nonce must be the
+    /// <see cref="TopUpNonce"/> for the salt.
     /// </summary>
     public static byte[] TopUpWithAuthorization(
         ReadOnlySpan<byte> channelId,
@@ -75,28 +75,31 @@ internal static class EscrowCalls
             signature[32..64].ToArray()
         );
 
-    /// <summary>The nonce that binds an authorization to one top-up of one channel.</summary>
+    /// <summary>Computes the nonce that binds an authorization to a single top-up of a single channel.</summary>
     public static byte[] TopUpNonce(ReadOnlySpan<byte> channelId, ReadOnlySpan<byte> salt) => Keccak256.Hash([.. channelId, .. salt]);
 
-    /// <summary>Pays the payee, who sends it, up to the voucher's amount.</summary>
+    /// <summary>Encodes a call that pays the payee up to the voucher's amount. The payee must send the transaction.</summary>
     public static byte[] Settle(ReadOnlySpan<byte> channelId, UInt128 cumulative, ReadOnlySpan<byte> signature) =>
         Abi.Call("settle(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());
 
-    /// <summary>As <see cref="Settle"/>, and the remainder goes back to the payer. Without a claim above what is settled, the signature may be empty.</summary>
+    /// <summary>
+    /// Encodes a call that settles the channel like <see cref="Settle"/> and refunds the remainder to the payer. The signature can be empty if nothing is
+    /// claimed beyond the settled amount.
+    /// </summary>
     public static byte[] Close(ReadOnlySpan<byte> channelId, UInt128 cumulative, ReadOnlySpan<byte> signature) =>
         Abi.Call("close(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());
 
-    /// <summary>The payer asks to close: after <see cref="CloseGraceSeconds"/> it may withdraw.</summary>
+    /// <summary>Encodes the payer's request to close a channel. The payer can withdraw after <see cref="CloseGraceSeconds"/>.</summary>
     public static byte[] RequestClose(ReadOnlySpan<byte> channelId) => Abi.Call("requestClose(bytes32)", channelId.ToArray());
 
-    /// <summary>The payer takes back what the payee has not claimed in the grace period.</summary>
+    /// <summary>Encodes the payer's withdrawal of the funds that the payee did not claim during the grace period.</summary>
     public static byte[] Withdraw(ReadOnlySpan<byte> channelId) => Abi.Call("withdraw(bytes32)", channelId.ToArray());
 
-    /// <summary>Reads a channel.</summary>
+    /// <summary>Encodes a call that reads a channel's state.</summary>
     public static byte[] GetChannel(ReadOnlySpan<byte> channelId) => Abi.Call("getChannel(bytes32)", channelId.ToArray());
 
-    /// <summary>The answer to <see cref="GetChannel"/>; null when the channel was never opened.</summary>
-    /// <exception cref="FormatException">Not such an answer.</exception>
+    /// <summary>Decodes the return data of <see cref="GetChannel"/>. Returns null if the channel was never opened.</summary>
+    /// <exception cref="FormatException">The return data is malformed.</exception>
     public static EscrowChannel? ReadChannel(ReadOnlySpan<byte> answer)
     {
         var words = new AbiWords(answer);

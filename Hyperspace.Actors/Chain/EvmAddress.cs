@@ -2,12 +2,14 @@ using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Addresses as people write them.</summary>
+/// <summary>Parses and formats EVM addresses.</summary>
 public static class EvmAddress
 {
-    /// <summary>Reads <c>0x</c> and 40 hex digits; when they are of both cases, EIP-55's check sum must fit. Null when it is none.</summary>
+    /// <summary>
+    /// Parses <c>0x</c> followed by 40 hex digits. A mixed-case address must have a valid EIP-55 checksum. Returns null if the address is invalid.
+    /// </summary>
     public static byte[]? TryParse(string? text) => Hex.TryParseAddress(text, out var address) ? address : null;
 
-    /// <summary><c>0x</c> and 40 hex digits with the check sum of EIP-55.</summary>
+    /// <summary>Formats an address as <c>0x</c> followed by 40 hex digits with an EIP-55 checksum.</summary>
     public static string Checksummed(ReadOnlySpan<byte> address) => Hex.Checksummed(address);
 }

@@ -2,14 +2,14 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>The nodes of the configured chains.</summary>
+/// <summary>Provides the RPC nodes of the configured chains.</summary>
 internal interface IEvmNodes
 {
-    /// <summary>The chain's node; null when this peer is not set up for the chain.</summary>
+    /// <summary>Returns a chain's node, or null if the chain is not configured.</summary>
     IEvmNode? NodeOf(ulong chainId);
 }
 
-/// <summary>The chains of <see cref="PeerOptions.Chains"/>, each over its node's JSON-RPC.</summary>
+/// <summary>Provides JSON-RPC access to the chains in <see cref="PeerOptions.Chains"/>.</summary>
 internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IDisposable
 {
     private readonly Dictionary<ulong, EvmRpc> _nodes = options.Chains.ToDictionary(chain => chain.ChainId, chain => new EvmRpc(chain));

@@ -8,8 +8,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// A node over JSON-RPC 2.0 and HTTP. Its URL is a secret: no exception and no text holds any of it. Answers are bounded in
-/// time and size and read strictly. The first question is whether it is the right chain.
+/// A JSON-RPC 2.0 client for an EVM node over HTTP. The node's URL is a secret and is redacted from all exceptions and messages. Responses have time and size
+/// limits and are parsed strictly. The client verifies the chain ID before its first request.
 /// </summary>
 internal sealed class EvmRpc : IEvmNode, IDisposable
 {
@@ -37,7 +37,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
                 MaxConnectionsPerServer = MaxConcurrent,
                 PooledConnectionLifetime = TimeSpan.FromMinutes(5),
 
-                // Chains are asked for many calls at once, of which none is the cause.
+                // One chain request can serve many calls, so it belongs to no single trace.
                 ActivityHeadersPropagator = null,
             }
         )
@@ -142,7 +142,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         return block.ValueKind == JsonValueKind.Null ? null : RpcValue.Read(Member(block, "hash"), 32);
     }
 
-    /// <summary>Asks anything; the answer's <c>result</c>.</summary>
+    /// <summary>Calls any JSON-RPC method and returns the <c>result</c> of the response.</summary>
     internal async Task<JsonElement> AskAsync(string method, CancellationToken cancellationToken, params object[] arguments)
     {
         if (!_isRightChain)
@@ -151,7 +151,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
             _isRightChain =
                 id == _chain.ChainId
                     ? true
-                    : throw new IOException($"The node configured for chain {_chain.ChainId} ({_chain.Name}) serves chain {id}; correct its RPC URL.");
+                    : throw new IOException($"The node configured for chain {_chain.ChainId} ({_chain.Name}) serves chain {id} instead. Correct the RPC URL.");
         }
 
         return await SendAsync(method, arguments, cancellationToken);
@@ -174,7 +174,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
                 },
                 cancellationToken
             );
-            // Nodes answer errors with any status; only a body that is no JSON-RPC makes the status the news.
+            // Nodes return JSON-RPC errors with any HTTP status. Report the status only if the body is not JSON-RPC.
             var body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             JsonElement answer;
             try
@@ -184,18 +184,18 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
             }
             catch (JsonException)
             {
-                throw Failed($"answered HTTP {(int)response.StatusCode} without JSON-RPC");
+                throw Failed($"returned HTTP {(int)response.StatusCode} without a JSON-RPC response");
             }
 
             return Result(answer, id);
         }
         catch (HttpRequestException e)
         {
-            throw Failed($"cannot be reached ({e.HttpRequestError})");
+            throw Failed($"is unreachable ({e.HttpRequestError})");
         }
         catch (TaskCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw Failed($"gave no answer within {_http.Timeout.TotalSeconds} s");
+            throw Failed($"did not respond within {_http.Timeout.TotalSeconds} s");
         }
         finally
         {
@@ -207,7 +207,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     {
         if (answer.ValueKind != JsonValueKind.Object)
         {
-            throw Failed("answered no JSON-RPC");
+            throw Failed("returned an invalid JSON-RPC response");
         }
 
         if (answer.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object)
@@ -222,13 +222,13 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
             && number == id
             && answer.TryGetProperty("result", out var result)
             ? result
-            : throw Failed("answered no JSON-RPC");
+            : throw Failed("returned an invalid JSON-RPC response");
     }
 
     private EvmRpcException Error(JsonElement error)
     {
         var code = error.TryGetProperty("code", out var c) && c.ValueKind == JsonValueKind.Number && c.TryGetInt32(out var number) ? number : 0;
-        var said = error.TryGetProperty("message", out var m) && m.ValueKind == JsonValueKind.String ? m.GetString()! : "error without a message";
+        var said = error.TryGetProperty("message", out var m) && m.ValueKind == JsonValueKind.String ? m.GetString()! : "(no error message)";
         var revert =
             error.TryGetProperty("data", out var data) && data.ValueKind == JsonValueKind.String && Hex.TryParse(data.GetString(), out var answered)
                 ? answered
@@ -241,7 +241,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         return new EvmRpcException(code, revert is null ? MessageOf(said) : RevertReason.Of(revert), revert);
     }
 
-    // A node may repeat what it was asked with, its key included.
+    // A node's error can echo the request URL, including its API key.
     private string MessageOf(string message)
     {
         foreach (var secret in _secrets)
@@ -250,13 +250,13 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         }
 
         message = new string([.. message.Take(MaxErrorText).Select(c => char.IsControl(c) ? ' ' : c)]);
-        return $"The node of chain {_chain.ChainId} answered: {message}";
+        return $"The node for chain {_chain.ChainId} returned an error: {message}";
     }
 
     private static JsonElement Member(JsonElement of, string name) =>
         of.ValueKind == JsonValueKind.Object && of.TryGetProperty(name, out var member)
             ? member
-            : throw new IOException($"The node left out '{name}'; it may be no node of an EIP-1559 chain.");
+            : throw new IOException($"The node's response is missing '{name}'. The chain may not support EIP-1559.");
 
-    private IOException Failed(string how) => new($"The node of chain {_chain.ChainId} ({_chain.Name}) {how}.");
+    private IOException Failed(string how) => new($"The node for chain {_chain.ChainId} ({_chain.Name}) {how}.");
 }

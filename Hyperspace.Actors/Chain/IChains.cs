@@ -3,41 +3,41 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>The chains that this peer is set up for; empty by default: then all balances live in the local ledger.</summary>
+/// <summary>The chains that this peer is configured for. By default there are none, and all balances exist only in the local ledger.</summary>
 internal interface IChains
 {
-    /// <summary>All of them, the preferred one first.</summary>
+    /// <summary>All configured chains, with the preferred chain first.</summary>
     IReadOnlyList<ChainOptions> All { get; }
 
-    /// <summary>Reads a chain; null when this peer is not set up for it.</summary>
+    /// <summary>Returns a reader for a chain, or null if the chain is not configured.</summary>
     IChainReader? Find(ulong chainId);
 }
 
-/// <summary>What is read from a chain, at its latest block. A chain that cannot be asked is an <see cref="IOException"/>.</summary>
+/// <summary>Reads a chain's state at its latest block. Methods throw <see cref="IOException"/> if the chain cannot be queried.</summary>
 internal interface IChainReader
 {
-    /// <summary>Which chain it is.</summary>
+    /// <summary>The chain's configuration.</summary>
     ChainOptions Options { get; }
 
-    /// <summary>Token units that an address holds.</summary>
+    /// <summary>Returns an address's token balance, in token units.</summary>
     Task<BigInteger> TokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken);
 
-    /// <summary>Whether an EIP-3009 authorization was used or cancelled.</summary>
+    /// <summary>Returns whether an EIP-3009 authorization has been used or canceled.</summary>
     Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken);
 
-    /// <summary>A channel of an escrow contract; null when it was never opened.</summary>
+    /// <summary>Returns a channel's state in an escrow contract, or null if the channel was never opened.</summary>
     Task<EscrowChannel?> ChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken);
 }
 
-/// <summary>A channel as the escrow contract has it. Addresses are 20 bytes, amounts token units.</summary>
-/// <param name="Payer">Who funded it and gets the remainder.</param>
-/// <param name="Payee">Who may claim.</param>
-/// <param name="Token">What it holds.</param>
-/// <param name="AuthorizedSigner">Who signs vouchers; zero: the payer.</param>
-/// <param name="Deposit">What was put in, top-ups included.</param>
-/// <param name="Settled">What of it was paid out to the payee.</param>
-/// <param name="CloseRequestedAt">Unix seconds when the payer asked to close; 0: it did not.</param>
-/// <param name="Finalized">Nothing is left in it; the record stays for ever, so its id is never used again.</param>
+/// <summary>A channel's state in the escrow contract. Addresses are 20 bytes, and amounts are in token units.</summary>
+/// <param name="Payer">The address that funded the channel and receives the remainder.</param>
+/// <param name="Payee">The address that can claim funds.</param>
+/// <param name="Token">The address of the deposited token.</param>
+/// <param name="AuthorizedSigner">The address that signs vouchers, or the zero address if the payer signs them.</param>
+/// <param name="Deposit">The total deposit, including top-ups.</param>
+/// <param name="Settled">The part of the deposit that has been paid to the payee.</param>
+/// <param name="CloseRequestedAt">The time of the payer's close request, in Unix seconds, or 0 if there is none.</param>
+/// <param name="Finalized">Whether the channel is closed and empty. The record is permanent, so the channel ID cannot be reused.</param>
 internal sealed record EscrowChannel(
     ReadOnlyMemory<byte> Payer,
     ReadOnlyMemory<byte> Payee,

@@ -3,49 +3,48 @@ using System.Numerics;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// What this peer asks of a chain's node. A node that cannot be asked, or gives an answer that is none, is an
-/// <see cref="IOException"/> whose message holds no part of the node's address; an error that the node answered is an
-/// <see cref="EvmRpcException"/>.
+/// The operations that this peer uses on a chain's RPC node. An unreachable node or an invalid response causes an <see cref="IOException"/> whose message
+/// contains no part of the node's URL. An error that the node returns causes an <see cref="EvmRpcException"/>.
 /// </summary>
 internal interface IEvmNode
 {
-    /// <summary>Calls a contract at the latest block; what it answers.</summary>
+    /// <summary>Calls a contract at the latest block and returns its return data.</summary>
     Task<byte[]> CallAsync(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken);
 
-    /// <summary>Gas that a transaction would take.</summary>
+    /// <summary>Estimates the gas that a transaction would use.</summary>
     Task<ulong> EstimateGasAsync(ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken);
 
-    /// <summary>What gas costs now.</summary>
+    /// <summary>Returns the current gas price.</summary>
     Task<GasPrice> GasPriceAsync(CancellationToken cancellationToken);
 
-    /// <summary>Transactions that an account has in the latest block's state, or with those that wait too.</summary>
+    /// <summary>Returns an account's transaction count at the latest block, optionally including pending transactions.</summary>
     Task<ulong> TransactionCountAsync(ReadOnlyMemory<byte> address, bool pending, CancellationToken cancellationToken);
 
-    /// <summary>Hands a signed transaction over.</summary>
+    /// <summary>Submits a signed transaction to the node.</summary>
     Task SendRawTransactionAsync(ReadOnlyMemory<byte> raw, CancellationToken cancellationToken);
 
-    /// <summary>Where a transaction was executed; null when it was not, as far as the node knows.</summary>
+    /// <summary>Returns a transaction's receipt, or null if the node has no record of its execution.</summary>
     Task<EvmReceipt?> ReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken);
 
-    /// <summary>The number of the latest block.</summary>
+    /// <summary>Returns the number of the latest block.</summary>
     Task<ulong> BlockNumberAsync(CancellationToken cancellationToken);
 
-    /// <summary>The hash of the block at this height; null when there is none.</summary>
+    /// <summary>Returns the hash of the block with the specified number, or null if there is no such block.</summary>
     Task<byte[]?> BlockHashAsync(ulong number, CancellationToken cancellationToken);
 }
 
-/// <summary>Price of gas.</summary>
-/// <param name="BaseFee">Wei per gas that the next block burns.</param>
-/// <param name="PriorityFee">Wei per gas that gets a transaction in.</param>
+/// <summary>The EIP-1559 gas price.</summary>
+/// <param name="BaseFee">The base fee that the next block burns, in wei per gas.</param>
+/// <param name="PriorityFee">The suggested tip for inclusion in a block, in wei per gas.</param>
 internal readonly record struct GasPrice(BigInteger BaseFee, BigInteger PriorityFee);
 
-/// <summary>Where and how a transaction was executed.</summary>
-/// <param name="BlockNumber">Height of the block.</param>
-/// <param name="BlockHash">Hash of the block, 32 bytes.</param>
-/// <param name="Succeeded">False: it reverted.</param>
-/// <param name="GasUsed">Gas that it took.</param>
-/// <param name="EffectiveGasPrice">Wei per gas.</param>
-/// <param name="Contract">The contract that it created, 20 bytes; null: none.</param>
+/// <summary>The receipt of an executed transaction.</summary>
+/// <param name="BlockNumber">The number of the block that includes the transaction.</param>
+/// <param name="BlockHash">The 32-byte hash of the block.</param>
+/// <param name="Succeeded">Whether the transaction succeeded. If false, the transaction reverted.</param>
+/// <param name="GasUsed">The amount of gas used.</param>
+/// <param name="EffectiveGasPrice">The price that was paid, in wei per gas.</param>
+/// <param name="Contract">The 20-byte address of the created contract, or null if none was created.</param>
 internal sealed record EvmReceipt(
     ulong BlockNumber,
     ReadOnlyMemory<byte> BlockHash,
@@ -55,16 +54,16 @@ internal sealed record EvmReceipt(
     ReadOnlyMemory<byte>? Contract
 );
 
-/// <summary>An error that a node answered.</summary>
-/// <param name="code">JSON-RPC error code.</param>
-/// <param name="message">What the node says, without secrets.</param>
-/// <param name="revert">What the contract answered when it reverted; null: it is no revert.</param>
+/// <summary>The exception that is thrown when a node returns a JSON-RPC error.</summary>
+/// <param name="code">The JSON-RPC error code.</param>
+/// <param name="message">The node's error message, with secrets redacted.</param>
+/// <param name="revert">The contract's revert data, or null if the error is not a revert.</param>
 internal sealed class EvmRpcException(int code, string message, byte[]? revert) : IOException(message)
 {
     public int Code => code;
 
     public byte[]? Revert => revert;
 
-    /// <summary>True when the call was executed and the contract refused it.</summary>
+    /// <summary>Whether the call was executed and the contract reverted it.</summary>
     public bool IsRevert => revert is not null;
 }

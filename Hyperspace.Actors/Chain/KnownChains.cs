@@ -2,17 +2,17 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>A chain that this project knows by name.</summary>
-/// <param name="Name">What people call it.</param>
-/// <param name="ChainId">EIP-155 id.</param>
-/// <param name="Token">Its USDC (Circle's native one); null: the operator says which token.</param>
-/// <param name="Confirmations">Blocks after which a transaction counts as final, unless the operator says otherwise.</param>
+/// <summary>A chain with built-in defaults, which can be selected by name.</summary>
+/// <param name="Name">The common name of the chain.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Token">The chain's native USDC token issued by Circle, or null if the operator must configure a token.</param>
+/// <param name="Confirmations">The default number of confirmations after which a transaction is final.</param>
 public sealed record KnownChain(string Name, ulong ChainId, ChainToken? Token, int Confirmations);
 
-/// <summary>The table of chains. No escrow is in it: this project has deployed none; see docs/payments.md.</summary>
+/// <summary>The built-in chains. The list has no escrow addresses, because this project has not deployed an escrow. See docs/payments.md.</summary>
 public static class KnownChains
 {
-    /// <summary>All of them.</summary>
+    /// <summary>All built-in chains.</summary>
     public static IReadOnlyList<KnownChain> All { get; } =
     [
         new("base", 8453, Usdc("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913"), 5),
@@ -20,7 +20,7 @@ public static class KnownChains
         new("a1", 808080, null, 2),
     ];
 
-    /// <summary>The chain with this name, in any case; null: none.</summary>
+    /// <summary>Returns the chain with the specified name, ignoring case, or null if there is none.</summary>
     public static KnownChain? Find(string name) => All.FirstOrDefault(chain => chain.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
     private static ChainToken Usdc(string address) => new(EvmAddress.TryParse(address)!, "USD Coin", "2", "USDC");

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Says in words why a contract reverted.</summary>
+/// <summary>Converts a contract's revert data to a readable message.</summary>
 internal static class RevertReason
 {
     private const int MaxText = 200;
@@ -28,7 +28,10 @@ internal static class RevertReason
             ]
     ).ToDictionary(name => Convert.ToHexStringLower(Abi.Selector(name)), name => name[..^2]);
 
-    /// <summary>The text of <c>Error(string)</c>, the code of <c>Panic(uint256)</c>, the name of an error of the escrow, or the selector of another.</summary>
+    /// <summary>
+    /// Decodes revert data. Returns the message of <c>Error(string)</c>, the code of <c>Panic(uint256)</c>, the name of an escrow error, or the selector of an
+    /// unknown error.
+    /// </summary>
     public static string Of(ReadOnlySpan<byte> data)
     {
         if (data.Length < 4)
@@ -58,7 +61,7 @@ internal static class RevertReason
         var length = words.UInt64(1);
         if (words.UInt64(0) != 32 || length > (ulong)(arguments.Length - 64))
         {
-            throw new FormatException("Not a string.");
+            throw new FormatException("The revert data is not an ABI-encoded string.");
         }
 
         var text = Encoding.UTF8.GetString(arguments.Slice(64, (int)Math.Min(length, MaxText)));

@@ -6,35 +6,35 @@ using Hyperspace.Actors.Evm;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>
-/// The two forms of values in Ethereum's JSON-RPC, read strictly: data (<c>0x</c> and whole bytes) and quantities (<c>0x0</c>, no leading
-/// zeros).
+/// Strictly parses the two value encodings of Ethereum JSON-RPC: data (<c>0x</c> and whole bytes) and quantities (hex without leading zeros, such as
+/// <c>0x0</c>).
 /// </summary>
 internal static class RpcValue
 {
     private const int MaxQuantityDigits = 64;
 
-    /// <summary>Data out of an answer.</summary>
-    /// <exception cref="IOException">Not data, or not of this many bytes.</exception>
+    /// <summary>Parses a data value from a JSON-RPC result.</summary>
+    /// <exception cref="IOException">The value is not valid data or does not have the expected size.</exception>
     public static byte[] Read(JsonElement answer, int? size = null) =>
         answer.ValueKind == JsonValueKind.String && Hex.TryParse(answer.GetString(), out var data) && (size is null || data.Length == size)
             ? data
-            : throw new IOException("The node answered something else than the data it was asked for.");
+            : throw new IOException("The node returned an invalid value: expected hex data of the requested size.");
 
-    /// <summary>A quantity out of an answer.</summary>
-    /// <exception cref="IOException">Not a quantity of at most 256 bits.</exception>
+    /// <summary>Parses a quantity from a JSON-RPC result.</summary>
+    /// <exception cref="IOException">The value is not a valid quantity of at most 256 bits.</exception>
     public static BigInteger ReadQuantity(JsonElement answer)
     {
         var text = answer.ValueKind == JsonValueKind.String ? answer.GetString()! : "";
         var digits = text.StartsWith("0x", StringComparison.Ordinal) ? text[2..] : "";
         return digits.Length is > 0 and <= MaxQuantityDigits && digits.All(char.IsAsciiHexDigit) && (digits.Length == 1 || digits[0] != '0')
             ? BigInteger.Parse("0" + digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
-            : throw new IOException("The node answered something else than the quantity it was asked for.");
+            : throw new IOException("The node returned an invalid value: expected a hex quantity.");
     }
 
-    /// <summary>A quantity of at most 64 bits out of an answer.</summary>
-    /// <exception cref="IOException">Not one.</exception>
+    /// <summary>Parses a quantity of at most 64 bits from a JSON-RPC result.</summary>
+    /// <exception cref="IOException">The value is not a valid quantity of at most 64 bits.</exception>
     public static ulong ReadUInt64(JsonElement answer) =>
         ReadQuantity(answer) is var quantity && quantity <= ulong.MaxValue
             ? (ulong)quantity
-            : throw new IOException("The node answered a quantity that is too large.");
+            : throw new IOException("The node returned a quantity that exceeds 64 bits.");
 }

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Actors.Chain;
 
-/// <summary>Call data for an ERC-20 token with EIP-3009. A signature is 65 bytes <c>r ‖ s ‖ v</c>.</summary>
+/// <summary>Encodes calls to an ERC-20 token that supports EIP-3009. Signatures are 65 bytes (<c>r ‖ s ‖ v</c>).</summary>
 internal static class TokenCalls
 {
     public static byte[] BalanceOf(ReadOnlySpan<byte> owner) => Abi.Call("balanceOf(address)", owner.ToArray());
@@ -15,11 +15,11 @@ internal static class TokenCalls
 
     public static byte[] Transfer(ReadOnlySpan<byte> to, BigInteger value) => Abi.Call("transfer(address,uint256)", to.ToArray(), value);
 
-    /// <summary>Whether an authorization was used or cancelled.</summary>
+    /// <summary>Encodes a call that returns whether an authorization has been used or canceled.</summary>
     public static byte[] AuthorizationState(ReadOnlySpan<byte> authorizer, ReadOnlySpan<byte> nonce) =>
         Abi.Call("authorizationState(address,bytes32)", authorizer.ToArray(), nonce.ToArray());
 
-    /// <summary>Moves the tokens of an authorization; anybody may send it.</summary>
+    /// <summary>Encodes a call that executes an authorized transfer. Any account can send the transaction.</summary>
     public static byte[] TransferWithAuthorization(TransferAuthorization authorization, ReadOnlySpan<byte> signature) =>
         Abi.Call(
             "transferWithAuthorization(address,address,uint256,uint256,uint256,bytes32,uint8,bytes32,bytes32)",

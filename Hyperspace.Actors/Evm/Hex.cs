@@ -1,17 +1,17 @@
 namespace Hyperspace.Actors.Evm;
 
-/// <summary>Bytes as the EVM's world writes them: <c>0x</c> and two hex digits each.</summary>
+/// <summary>Encodes and parses bytes in the EVM hex format: <c>0x</c> followed by two hex digits per byte.</summary>
 public static class Hex
 {
-    /// <summary><c>0x</c> and lower-case digits.</summary>
+    /// <summary>Encodes bytes as <c>0x</c> followed by lowercase hex digits.</summary>
     public static string Of(ReadOnlySpan<byte> bytes) => "0x" + Convert.ToHexStringLower(bytes);
 
-    /// <summary>Reads <c>0x</c> and pairs of hex digits of either case.</summary>
-    /// <exception cref="FormatException">The text is something else.</exception>
+    /// <summary>Parses <c>0x</c> followed by pairs of hex digits, ignoring case.</summary>
+    /// <exception cref="FormatException">The string is not valid 0x-prefixed hex.</exception>
     public static byte[] Parse(string text) =>
-        TryParse(text, out var bytes) ? bytes : throw new FormatException("Bytes are written as 0x and two hex digits each.");
+        TryParse(text, out var bytes) ? bytes : throw new FormatException("Invalid hex string: expected 0x followed by two hex digits per byte.");
 
-    /// <summary>As <see cref="Parse"/>, without the exception.</summary>
+    /// <summary>Parses a hex string like <see cref="Parse"/>, but returns false instead of throwing.</summary>
     public static bool TryParse(string? text, out byte[] bytes)
     {
         bytes = [];
@@ -24,14 +24,11 @@ public static class Hex
         return Convert.FromHexString(text.AsSpan(2), bytes, out _, out _) == System.Buffers.OperationStatus.Done;
     }
 
-    /// <summary>
-    /// Reads a 20-byte address. Digits of both cases are EIP-55's check sum, which must fit: a slip in an address is money
-    /// for nobody.
-    /// </summary>
+    /// <summary>Parses a 20-byte address. A mixed-case address must have a valid EIP-55 checksum, because funds sent to a mistyped address are lost.</summary>
     public static bool TryParseAddress(string? text, out byte[] address) =>
         TryParse(text, out address) && address.Length == Secp256k1.AddressSize && (HasOneCase(text!) || text == Checksummed(address));
 
-    /// <summary>An address as <c>0x</c> and 40 digits, with EIP-55's check sum in their case.</summary>
+    /// <summary>Formats an address as <c>0x</c> followed by 40 hex digits with an EIP-55 checksum.</summary>
     public static string Checksummed(ReadOnlySpan<byte> address)
     {
         var digits = Convert.ToHexStringLower(address);

@@ -2,17 +2,17 @@ using Org.BouncyCastle.Crypto.Digests;
 
 namespace Hyperspace.Actors.Evm;
 
-/// <summary>Keccak-256 as the EVM uses it (the padding from before FIPS 202, so not SHA3-256).</summary>
+/// <summary>Computes Keccak-256 hashes as the EVM does. The padding predates FIPS 202, so the result differs from SHA3-256.</summary>
 internal static class Keccak256
 {
-    /// <summary>Length of a hash, in bytes.</summary>
+    /// <summary>The length of a hash, in bytes.</summary>
     public const int Size = 32;
 
-    // One per thread, as it is reset by each hash: hashing then allocates nothing.
+    // Each hash resets the digest, so one instance per thread makes hashing allocation-free.
     [ThreadStatic]
     private static KeccakDigest? _digest;
 
-    /// <summary>The 32-byte hash of <paramref name="data"/>.</summary>
+    /// <summary>Computes the 32-byte hash of <paramref name="data"/>.</summary>
     public static byte[] Hash(ReadOnlySpan<byte> data)
     {
         var hash = new byte[Size];
@@ -20,7 +20,7 @@ internal static class Keccak256
         return hash;
     }
 
-    /// <summary>Writes the 32-byte hash of <paramref name="data"/> to <paramref name="hash"/>; the two may overlap.</summary>
+    /// <summary>Writes the 32-byte hash of <paramref name="data"/> to <paramref name="hash"/>. The buffers can overlap.</summary>
     public static void Hash(ReadOnlySpan<byte> data, Span<byte> hash)
     {
         var digest = _digest ??= new KeccakDigest(256);

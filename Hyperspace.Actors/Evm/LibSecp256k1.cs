@@ -4,14 +4,14 @@ using System.Security.Cryptography;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// secp256k1 on libsecp256k1 with its recovery module. One context serves all threads: it is randomized once, before anyone
-/// uses it, and only read after that, which the library allows.
+/// A secp256k1 implementation that uses the native libsecp256k1 library and its recovery module. All threads share one context, which is safe because the
+/// context is randomized once before use and is read-only afterward.
 /// </summary>
 internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
 {
     private const string Library = "secp256k1";
 
-    // SECP256K1_CONTEXT_SIGN | SECP256K1_CONTEXT_VERIFY: needed before 0.2, without meaning since.
+    // SECP256K1_CONTEXT_SIGN | SECP256K1_CONTEXT_VERIFY: required before version 0.2 and ignored since.
     private const uint SignAndVerify = 0x0101 | 0x0201;
     private const uint Uncompressed = 0x0002;
     private const int PublicKeySize = 64;
@@ -53,7 +53,7 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     /// <inheritdoc/>
     public string Name => "libsecp256k1";
 
-    /// <summary>The library; null when the machine has none, or only one without the recovery module.</summary>
+    /// <summary>Loads the native library. Returns null if the library is not installed or lacks the recovery module.</summary>
     public static ISecp256k1? TryLoad()
     {
         foreach (var name in Names)
@@ -107,13 +107,13 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
                 compact = signature
         )
         {
-            // No nonce function is RFC 6979 without extra entropy; the library's s is always low.
+            // A null nonce function selects RFC 6979 without extra entropy. The library always produces a low s.
             Expect(SignRecoverable(_context, recoverable, hash, key, null, null));
             Expect(SerializeCompact(_context, compact, &recoveryId, recoverable));
         }
 
-        // An id above 1 means r ≥ n, which v 27 and 28 cannot express; it happens once in 2^128.
-        signature[64] = recoveryId <= 1 ? (byte)(27 + recoveryId) : throw new CryptographicException("Ethereum has no v for this signature.");
+        // A recovery ID above 1 means r ≥ n, which a v of 27 or 28 cannot express. The probability is about 1 in 2^128.
+        signature[64] = recoveryId <= 1 ? (byte)(27 + recoveryId) : throw new CryptographicException("The signature's recovery ID cannot be encoded as an Ethereum v value.");
         return signature;
     }
 
@@ -158,7 +158,7 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
         RandomNumberGenerator.Fill(seed);
         fixed (byte* bytes = seed)
         {
-            // Blinds the arithmetic with the private key against those who time or measure it.
+            // Blinding protects private key operations against timing and other side-channel attacks.
             Expect(ContextRandomize(context, bytes));
         }
 
@@ -170,7 +170,7 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     {
         if (result != 1)
         {
-            throw new CryptographicException("libsecp256k1 refused an argument that was checked before.");
+            throw new CryptographicException("libsecp256k1 rejected an argument that had passed validation.");
         }
     }
 

@@ -3,7 +3,7 @@ using NBitcoin.Secp256k1;
 
 namespace Hyperspace.Actors.Evm;
 
-/// <summary>secp256k1 on NBitcoin's port of libsecp256k1 to C#, for machines without the library itself.</summary>
+/// <summary>A managed secp256k1 implementation that uses NBitcoin's C# port of libsecp256k1, for machines without the native library.</summary>
 internal sealed class NBitcoinSecp256k1 : ISecp256k1
 {
     private static readonly Context Shared = RandomizedContext();
@@ -33,14 +33,14 @@ internal sealed class NBitcoinSecp256k1 : ISecp256k1
         var signature = new byte[Secp256k1.SignatureSize];
         var recoveryId = -1;
 
-        // RFC 6979 wants the digest modulo the order, which this port leaves out.
+        // RFC 6979 requires the digest to be reduced modulo the curve order, and this port omits that step.
         Span<byte> reduced = stackalloc byte[Secp256k1.DigestSize];
         new Scalar(digest, out _).WriteToSpan(reduced);
         _ = key.TrySignRecoverable(reduced, out var recoverable);
         recoverable?.WriteToSpanCompact(signature.AsSpan(0, 64), out recoveryId);
 
-        // An id above 1 means r ≥ n, which v 27 and 28 cannot express; it happens once in 2^128.
-        signature[64] = recoveryId is 0 or 1 ? (byte)(27 + recoveryId) : throw new CryptographicException("Ethereum has no v for this signature.");
+        // A recovery ID above 1 means r ≥ n, which a v of 27 or 28 cannot express. The probability is about 1 in 2^128.
+        signature[64] = recoveryId is 0 or 1 ? (byte)(27 + recoveryId) : throw new CryptographicException("The signature's recovery ID cannot be encoded as an Ethereum v value.");
         return signature;
     }
 
@@ -68,7 +68,7 @@ internal sealed class NBitcoinSecp256k1 : ISecp256k1
         Secp256k1.WriteAddress(point, address);
     }
 
-    // As libsecp256k1 advises: random blinding makes it harder to read the key off time or power. Signatures stay the same.
+    // As libsecp256k1 recommends, random blinding hardens the key against timing and power analysis. Signatures are unaffected.
     private static Context RandomizedContext()
     {
         var context = new Context();

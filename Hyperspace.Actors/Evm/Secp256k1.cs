@@ -1,39 +1,41 @@
 namespace Hyperspace.Actors.Evm;
 
-/// <summary>The secp256k1 library in use: libsecp256k1 when the machine has it, NBitcoin's port of it otherwise; chosen once, at start-up.</summary>
+/// <summary>Selects the secp256k1 implementation once, at startup: libsecp256k1 if it is installed, or NBitcoin's port otherwise.</summary>
 internal static class Secp256k1
 {
-    /// <summary>Forces one: <c>libsecp256k1</c> or <c>nbitcoin</c>. The best that works unless set.</summary>
+    /// <summary>
+    /// The environment variable that forces an implementation, <c>libsecp256k1</c> or <c>nbitcoin</c>. By default, the best available implementation is used.
+    /// </summary>
     public const string Variable = "HYPERSPACE_SECP256K1";
 
-    /// <summary>Length of a signature, in bytes.</summary>
+    /// <summary>The length of a signature, in bytes.</summary>
     public const int SignatureSize = 65;
 
-    /// <summary>Length of an address, in bytes.</summary>
+    /// <summary>The length of an address, in bytes.</summary>
     public const int AddressSize = 20;
 
-    /// <summary>Length of a digest, in bytes.</summary>
+    /// <summary>The length of a digest, in bytes.</summary>
     public const int DigestSize = 32;
 
-    // Made in order, before the choice between them.
+    // Declaration order matters: the implementations must be initialized before one is selected.
     private static readonly Lazy<ISecp256k1?> Native = new(LibSecp256k1.TryLoad);
     private static readonly Lazy<ISecp256k1> Chosen = new(() => Choose(Environment.GetEnvironmentVariable(Variable)));
 
-    /// <summary>The library.</summary>
-    /// <exception cref="InvalidDataException">The environment asks for a library that is not there, or for one that nobody knows.</exception>
+    /// <summary>The selected implementation.</summary>
+    /// <exception cref="InvalidDataException">The environment variable names an implementation that is unknown or not installed.</exception>
     public static ISecp256k1 Library => Chosen.Value;
 
-    /// <summary>Every library that works here.</summary>
+    /// <summary>All implementations that are available on this machine.</summary>
     public static IReadOnlyList<ISecp256k1> Available { get; } = [.. Native.Value is { } native ? (ISecp256k1[])[native] : [], new NBitcoinSecp256k1()];
 
-    /// <summary>The library that <see cref="Variable"/> names; the best one when it is empty.</summary>
+    /// <summary>Returns the implementation with the name given in <see cref="Variable"/>, or the best available implementation if the name is empty.</summary>
     public static ISecp256k1 Choose(string? name) =>
         string.IsNullOrEmpty(name)
             ? Available[0]
             : Available.FirstOrDefault(l => l.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-                ?? throw new InvalidDataException($"{Variable} is '{name}', but this machine has only {string.Join(" and ", Available.Select(l => l.Name))}.");
+                ?? throw new InvalidDataException($"{Variable} is '{name}', which is not available on this machine. Available: {string.Join(" and ", Available.Select(l => l.Name))}.");
 
-    /// <summary>Writes the address of an uncompressed point (65 bytes, prefix 4).</summary>
+    /// <summary>Writes the address of an uncompressed public key (65 bytes, with prefix 4).</summary>
     public static void WriteAddress(ReadOnlySpan<byte> point, Span<byte> address)
     {
         Span<byte> hash = stackalloc byte[Keccak256.Size];
@@ -41,21 +43,21 @@ internal static class Secp256k1
         hash[(Keccak256.Size - AddressSize)..].CopyTo(address);
     }
 
-    /// <summary>Throws unless these are the 32 bytes of a digest.</summary>
+    /// <summary>Throws if the digest is not 32 bytes long.</summary>
     public static void CheckDigest(ReadOnlySpan<byte> digest)
     {
         if (digest.Length != DigestSize)
         {
-            throw new ArgumentException("A digest is 32 bytes.", nameof(digest));
+            throw new ArgumentException("The digest must be 32 bytes.", nameof(digest));
         }
     }
 
-    /// <summary>Throws unless these bytes are a private key.</summary>
+    /// <summary>Throws if the bytes are not a valid private key.</summary>
     public static void CheckPrivateKey(ReadOnlySpan<byte> privateKey)
     {
         if (!SignatureRules.IsScalar(privateKey))
         {
-            throw new ArgumentException("A secp256k1 private key is 32 bytes between 1 and n − 1.", nameof(privateKey));
+            throw new ArgumentException("A secp256k1 private key must be a 32-byte integer from 1 to n − 1.", nameof(privateKey));
         }
     }
 }

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// The strict form of a signature, so that one message and key have one signature: 65 bytes <c>r ‖ s ‖ v</c>, v 27 or 28,
-/// r from 1 to n − 1, s from 1 to n/2 (EIP-2). Both libraries are held to it before they are asked.
+/// Validates that a signature is canonical, which prevents signature malleability. A canonical signature is 65 bytes, <c>r ‖ s ‖ v</c>, with r from 1 to n − 1,
+/// s from 1 to n/2 (EIP-2), and v 27 or 28. Both secp256k1 implementations apply these rules before recovering a signer.
 /// </summary>
 internal static class SignatureRules
 {
@@ -45,7 +45,7 @@ internal static class SignatureRules
             0x41,
         ];
 
-    /// <summary>(n − 1)/2, the highest s.</summary>
+    /// <summary>The maximum value of s, (n − 1)/2.</summary>
     private static ReadOnlySpan<byte> HalfOrder =>
         [
             0x7f,
@@ -82,7 +82,7 @@ internal static class SignatureRules
             0xa0,
         ];
 
-    /// <summary>True when the signature has the strict form.</summary>
+    /// <summary>Returns whether a signature is canonical.</summary>
     public static bool AreMet(ReadOnlySpan<byte> signature) =>
         signature.Length == Secp256k1.SignatureSize
         && signature[^1] is 27 or 28
@@ -90,6 +90,6 @@ internal static class SignatureRules
         && IsScalar(signature[Scalar..(2 * Scalar)])
         && signature[Scalar..(2 * Scalar)].SequenceCompareTo(HalfOrder) <= 0;
 
-    /// <summary>True for 32 bytes from 1 to n − 1.</summary>
+    /// <summary>Returns whether the bytes are a 32-byte integer from 1 to n − 1.</summary>
     public static bool IsScalar(ReadOnlySpan<byte> bytes) => bytes.Length == Scalar && bytes.ContainsAnyExcept((byte)0) && bytes.SequenceCompareTo(Order) < 0;
 }

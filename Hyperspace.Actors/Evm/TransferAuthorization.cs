@@ -3,15 +3,15 @@ using System.Buffers.Binary;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// The permission to move a token that its owner signs off chain and anyone may hand in: EIP-3009's
-/// <c>TransferWithAuthorization(address from,address to,uint256 value,uint256 validAfter,uint256 validBefore,bytes32 nonce)</c>.
+/// A token transfer that the owner signs off chain and that any account can submit: EIP-3009's <c>TransferWithAuthorization(address from,address to,uint256
+/// value,uint256 validAfter,uint256 validBefore,bytes32 nonce)</c>.
 /// </summary>
-/// <param name="From">Whose tokens: 20 bytes.</param>
-/// <param name="To">Who gets them: 20 bytes.</param>
-/// <param name="Value">Token units.</param>
-/// <param name="ValidAfter">Unix seconds that the block's time must be above.</param>
-/// <param name="ValidBefore">Unix seconds that the block's time must be below.</param>
-/// <param name="Nonce">32 bytes that the owner uses once.</param>
+/// <param name="From">The 20-byte address of the token owner.</param>
+/// <param name="To">The 20-byte address of the recipient.</param>
+/// <param name="Value">The amount, in token units.</param>
+/// <param name="ValidAfter">The time after which the authorization is valid, in Unix seconds (exclusive).</param>
+/// <param name="ValidBefore">The time before which the authorization is valid, in Unix seconds (exclusive).</param>
+/// <param name="Nonce">A 32-byte nonce that the owner uses only once.</param>
 internal sealed record TransferAuthorization(
     ReadOnlyMemory<byte> From,
     ReadOnlyMemory<byte> To,
@@ -30,16 +30,15 @@ internal sealed record TransferAuthorization(
         "ReceiveWithAuthorization(address from,address to,uint256 value,uint256 validAfter,uint256 validBefore,bytes32 nonce)"u8
     );
 
-    /// <summary>The 32-byte digest that the owner signs.</summary>
+    /// <summary>Computes the 32-byte digest that the owner signs.</summary>
     public byte[] Digest(TokenDomain token) => Digest(token, TransferTypeHash);
 
     /// <summary>
-    /// What the owner signs instead for EIP-3009's <c>receiveWithAuthorization</c>, which only <see cref="To"/> may hand in: the funding of
-    /// a channel.
+    /// Computes the digest for EIP-3009's <c>receiveWithAuthorization</c>, which only <see cref="To"/> can submit. Channels are funded this way.
     /// </summary>
     public byte[] ReceiveDigest(TokenDomain token) => Digest(token, ReceiveTypeHash);
 
-    /// <summary>True when the owner signed this, in the signature's strict form.</summary>
+    /// <summary>Returns whether the signature is the owner's canonical signature of this authorization.</summary>
     public bool IsSigned(TokenDomain token, ReadOnlySpan<byte> signature) => Secp256k1.Library.IsSignedBy(From.Span, Digest(token), signature);
 
     private byte[] Digest(TokenDomain token, ReadOnlySpan<byte> typeHash)
@@ -52,23 +51,23 @@ internal sealed record TransferAuthorization(
         BinaryPrimitives.WriteUInt128BigEndian(encoded[((4 * Word) - 16)..], Value);
         BinaryPrimitives.WriteUInt64BigEndian(encoded[((5 * Word) - 8)..], ValidAfter);
         BinaryPrimitives.WriteUInt64BigEndian(encoded[((6 * Word) - 8)..], ValidBefore);
-        (Nonce.Length == Word ? Nonce.Span : throw new ArgumentException("A nonce is 32 bytes.")).CopyTo(encoded[(6 * Word)..]);
+        (Nonce.Length == Word ? Nonce.Span : throw new ArgumentException("The nonce must be 32 bytes.")).CopyTo(encoded[(6 * Word)..]);
         var digest = new byte[Keccak256.Size];
         TypedData.WriteDigest(token.Separator, encoded, digest);
         return digest;
     }
 
     private static void Address(ReadOnlySpan<byte> address, Span<byte> word) =>
-        (address.Length == Secp256k1.AddressSize ? address : throw new ArgumentException("An address is 20 bytes.")).CopyTo(
+        (address.Length == Secp256k1.AddressSize ? address : throw new ArgumentException("The address must be 20 bytes.")).CopyTo(
             word[(Word - Secp256k1.AddressSize)..]
         );
 }
 
 /// <summary>The EIP-712 domain of a token contract.</summary>
-/// <param name="name">As its contract has it.</param>
-/// <param name="version">As its contract has it.</param>
-/// <param name="chainId">EIP-155 id.</param>
-/// <param name="token">The contract: 20 bytes.</param>
+/// <param name="name">The domain name, as defined by the token contract.</param>
+/// <param name="version">The domain version, as defined by the token contract.</param>
+/// <param name="chainId">The EIP-155 chain ID.</param>
+/// <param name="token">The 20-byte address of the token contract.</param>
 internal sealed class TokenDomain(string name, string version, ulong chainId, ReadOnlySpan<byte> token)
 {
     private readonly byte[] _separator = new TypedDataDomain(name, version, chainId, token.ToArray()).Separator();

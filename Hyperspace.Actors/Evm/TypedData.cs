@@ -5,33 +5,32 @@ using System.Text;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// Hashing of EIP-712 structured data for one set of struct types. Values are: <see cref="BigInteger"/> or
-/// <see cref="ulong"/> for integers, <see cref="bool"/>, <see cref="string"/>, byte[] for <c>bytes</c>, <c>bytesN</c> and
-/// <c>address</c>, <c>IReadOnlyList&lt;object&gt;</c> for arrays and <c>IReadOnlyDictionary&lt;string, object&gt;</c> for structs.
-/// A value that does not fit its type is a <see cref="FormatException"/>.
+/// Hashes EIP-712 structured data for a set of struct types. Pass <see cref="BigInteger"/> or <see cref="ulong"/> for integers, <see cref="bool"/> for
+/// booleans, <see cref="string"/> for strings, byte[] for <c>bytes</c>, <c>bytesN</c> and <c>address</c>, <c>IReadOnlyList&lt;object&gt;</c> for arrays, and
+/// <c>IReadOnlyDictionary&lt;string, object&gt;</c> for structs. A value that does not match its type causes a <see cref="FormatException"/>.
 /// </summary>
 internal sealed class TypedData
 {
-    /// <summary>Structs and arrays of a value are nested at most so deep. One that contains itself is deeper than anything.</summary>
+    /// <summary>The maximum nesting depth of structs and arrays. The limit also rejects cyclic values.</summary>
     public const int MaxDepth = 256;
 
     private const int Word = 32;
     private readonly IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> _types;
     private readonly ConcurrentDictionary<string, byte[]> _typeHashes = new();
 
-    /// <summary>Hashing of these struct types.</summary>
-    /// <exception cref="FormatException">They are not types as <see cref="TypedDataTypes.Check"/> wants them.</exception>
+    /// <summary>Creates a hasher for the specified struct types.</summary>
+    /// <exception cref="FormatException">The types fail the validation in <see cref="TypedDataTypes.Check"/>.</exception>
     public TypedData(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types)
     {
         TypedDataTypes.Check(types);
         _types = types;
     }
 
-    /// <summary>The digest to sign: keccak256(0x19 0x01 ‖ domainSeparator ‖ hashStruct(message)).</summary>
+    /// <summary>Computes the digest to sign: keccak256(0x19 0x01 ‖ domainSeparator ‖ hashStruct(message)).</summary>
     public byte[] Digest(ReadOnlySpan<byte> domainSeparator, string primaryType, IReadOnlyDictionary<string, object> message) =>
         Keccak256.Hash([0x19, 0x01, .. domainSeparator, .. HashStruct(primaryType, message)]);
 
-    /// <summary>Writes the digest to sign of a struct that is encoded already: its type hash and its words. Allocates nothing.</summary>
+    /// <summary>Writes the digest of an already encoded struct (its type hash followed by its words). This method does not allocate.</summary>
     public static void WriteDigest(ReadOnlySpan<byte> domainSeparator, ReadOnlySpan<byte> encodedStruct, Span<byte> digest)
     {
         Span<byte> signed = stackalloc byte[2 + (2 * Word)];
@@ -42,15 +41,15 @@ internal sealed class TypedData
         Keccak256.Hash(signed, digest);
     }
 
-    /// <summary>hashStruct: keccak256(typeHash ‖ encodeData).</summary>
+    /// <summary>Computes the EIP-712 hashStruct: keccak256(typeHash ‖ encodeData).</summary>
     public byte[] HashStruct(string type, IReadOnlyDictionary<string, object> value) => HashStruct(type, value, 0);
 
-    /// <summary>Throws when a value is nested too deep.</summary>
+    /// <summary>Throws if a value exceeds the maximum nesting depth.</summary>
     public static void CheckDepth(int depth)
     {
         if (depth > MaxDepth)
         {
-            throw new FormatException($"Structs and arrays are nested deeper than {MaxDepth}, or without end.");
+            throw new FormatException($"The value is cyclic, or its structs and arrays are nested more than {MaxDepth} levels deep.");
         }
     }
 
@@ -60,7 +59,7 @@ internal sealed class TypedData
         var fields = FieldsOf(type);
         if (value.Count > fields.Count)
         {
-            throw new FormatException($"The {type} has members that its type does not have: nobody would sign them.");
+            throw new FormatException($"The {type} value has members that its type does not declare. These members would not be signed.");
         }
 
         var encoded = new byte[Word * (fields.Count + 1)];
@@ -69,7 +68,7 @@ internal sealed class TypedData
         {
             if (!value.TryGetValue(fields[i].Name, out var member))
             {
-                throw new FormatException($"The {type} has no member '{fields[i].Name}'.");
+                throw new FormatException($"The {type} value is missing member '{fields[i].Name}'.");
             }
 
             EncodeWord(fields[i].Type, member, encoded.AsSpan(Word * (i + 1), Word), depth + 1);
@@ -78,7 +77,9 @@ internal sealed class TypedData
         return Keccak256.Hash(encoded);
     }
 
-    /// <summary>encodeType: the struct's signature, then those of the structs that it refers to, by name.</summary>
+    /// <summary>
+    /// Computes the EIP-712 encodeType: the struct's signature, followed by the signatures of the structs that it references, sorted by name.
+    /// </summary>
     public string EncodeType(string type)
     {
         var referenced = new SortedSet<string>(StringComparer.Ordinal) { type };
@@ -98,7 +99,7 @@ internal sealed class TypedData
     private string Signature(string type) => $"{type}({string.Join(',', FieldsOf(type).Select(f => $"{f.Type} {f.Name}"))})";
 
     private IReadOnlyList<TypedDataField> FieldsOf(string type) =>
-        _types.TryGetValue(type, out var fields) ? fields : throw new FormatException($"No struct type '{type}' is declared.");
+        _types.TryGetValue(type, out var fields) ? fields : throw new FormatException($"Struct type '{type}' is not declared.");
 
     private void EncodeWord(string type, object value, Span<byte> word, int depth)
     {
@@ -140,7 +141,7 @@ internal sealed class TypedData
         }
         else
         {
-            throw new FormatException($"'{type}' is not a type of EIP-712.");
+            throw new FormatException($"'{type}' is not a valid EIP-712 type.");
         }
     }
 
@@ -150,7 +151,7 @@ internal sealed class TypedData
         var items = Expect<IReadOnlyList<object>>(type, value);
         if (length is { } expected && expected != items.Count)
         {
-            throw new FormatException($"A {type} has {expected} items, not {items.Count}.");
+            throw new FormatException($"A {type} value must have {expected} items, but has {items.Count}.");
         }
 
         var encoded = new byte[Word * items.Count];
@@ -167,7 +168,7 @@ internal sealed class TypedData
         var number = value is ulong small ? small : Expect<BigInteger>(type, value);
         if (number < least || number > most)
         {
-            throw new FormatException($"{number} does not fit {type}.");
+            throw new FormatException($"{number} is out of range for {type}.");
         }
 
         // Two's complement, sign-extended to the word.
@@ -177,8 +178,8 @@ internal sealed class TypedData
     }
 
     private static byte[] BytesOf(string type, object value, int size) =>
-        Expect<byte[]>(type, value) is { } bytes && bytes.Length == size ? bytes : throw new FormatException($"A value of type {type} has {size} bytes.");
+        Expect<byte[]>(type, value) is { } bytes && bytes.Length == size ? bytes : throw new FormatException($"A {type} value must be {size} bytes.");
 
     private static T Expect<T>(string type, object value) =>
-        value is T typed ? typed : throw new FormatException($"A value of type {type} cannot be a {value?.GetType().Name ?? "null"}.");
+        value is T typed ? typed : throw new FormatException($"Cannot encode {value?.GetType().Name ?? "null"} as {type}.");
 }

@@ -2,12 +2,12 @@ using System.Numerics;
 
 namespace Hyperspace.Actors.Evm;
 
-/// <summary>EIP-712's domain: only the members that are given are part of its type.</summary>
-/// <param name="Name">Name of the signing domain.</param>
-/// <param name="Version">Its version.</param>
-/// <param name="ChainId">EIP-155 chain id.</param>
-/// <param name="VerifyingContract">20-byte address of the contract that checks the signature.</param>
-/// <param name="Salt">32 bytes, a last resort to tell domains apart.</param>
+/// <summary>An EIP-712 domain. Only the non-null members are part of the domain's type.</summary>
+/// <param name="Name">The name of the signing domain.</param>
+/// <param name="Version">The version of the signing domain.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="VerifyingContract">The 20-byte address of the contract that verifies the signature.</param>
+/// <param name="Salt">A 32-byte salt, used as a last resort to distinguish domains.</param>
 internal sealed record TypedDataDomain(
     string? Name = null,
     string? Version = null,
@@ -18,7 +18,7 @@ internal sealed record TypedDataDomain(
 {
     private const string TypeName = "EIP712Domain";
 
-    /// <summary>The domain separator: hashStruct of the domain.</summary>
+    /// <summary>Computes the domain separator, which is the hashStruct of the domain.</summary>
     public byte[] Separator()
     {
         var members = ((TypedDataField Field, object? Value)[])

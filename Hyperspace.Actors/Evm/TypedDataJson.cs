@@ -5,8 +5,8 @@ using System.Text.Json;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// EIP-712 data as JSON: integers are decimal strings without sign other than −, leading zeros or exponent (or JSON numbers
-/// written that way, up to 2^53 − 1); bytes and addresses are <c>0x</c> and hex digits. What does not fit is a <see cref="FormatException"/>.
+/// Reads EIP-712 data from JSON. Integers are decimal strings with an optional minus sign and no leading zeros or exponent, or JSON numbers of the same form up
+/// to 2^53 − 1. Bytes and addresses are <c>0x</c> followed by hex digits. Invalid input causes a <see cref="FormatException"/>.
 /// </summary>
 internal static class TypedDataJson
 {
@@ -23,7 +23,7 @@ internal static class TypedDataJson
         new("salt", "bytes32"),
     ];
 
-    /// <summary>The digest of <c>{domain, domainTypes?, types, primaryType, message}</c>.</summary>
+    /// <summary>Computes the digest of <c>{domain, domainTypes?, types, primaryType, message}</c>.</summary>
     public static byte[] Digest(JsonElement data)
     {
         var types = new Dictionary<string, IReadOnlyList<TypedDataField>>(StringComparer.Ordinal);
@@ -32,7 +32,7 @@ internal static class TypedDataJson
             types.Add(name, Fields(fields));
         }
 
-        // Wallets put the domain's type among the others.
+        // Wallets list the domain type together with the message types.
         types.Remove(DomainType, out var declared);
         if (data.TryGetProperty("domainTypes", out var given) && given.ValueKind != JsonValueKind.Null)
         {
@@ -46,15 +46,15 @@ internal static class TypedDataJson
         return new TypedData(types).Digest(separator, primaryType, Struct(types, primaryType, Member(data, "message"), 0));
     }
 
-    /// <summary>A string member of an object.</summary>
+    /// <summary>Returns a string member of a JSON object.</summary>
     public static string Text(JsonElement row, string name) => Text(Member(row, name));
 
-    // The members that the domain has, in the EIP's order.
+    // Returns the fields that are present in the domain, in the order that EIP-712 defines.
     private static List<TypedDataField> Standard(JsonElement domain)
     {
         var present = Members(domain).Select(m => m.Name).ToHashSet(StringComparer.Ordinal);
         var fields = StandardDomain.Where(f => present.Remove(f.Name)).ToList();
-        return present.Count == 0 ? fields : throw new FormatException($"'{present.First()}' is not a member of EIP-712's domain.");
+        return present.Count == 0 ? fields : throw new FormatException($"'{present.First()}' is not a valid EIP-712 domain member.");
     }
 
     private static List<TypedDataField> DomainFields(JsonElement given) =>
@@ -63,14 +63,14 @@ internal static class TypedDataJson
     private static List<TypedDataField> Fields(JsonElement fields) =>
         fields.ValueKind == JsonValueKind.Array
             ? [.. fields.EnumerateArray().Select(f => new TypedDataField(Text(f, "name"), Text(f, "type")))]
-            : throw new FormatException("A struct type is an array of {name, type}.");
+            : throw new FormatException("A struct type must be an array of {name, type} objects.");
 
     private static Dictionary<string, object> Struct(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types, string type, JsonElement json, int depth)
     {
         TypedData.CheckDepth(depth);
         if (!types.TryGetValue(type, out var fields))
         {
-            throw new FormatException($"No struct type '{type}' is declared.");
+            throw new FormatException($"Struct type '{type}' is not declared.");
         }
 
         var value = new Dictionary<string, object>(StringComparer.Ordinal);
@@ -79,7 +79,7 @@ internal static class TypedDataJson
             var field = fields.FirstOrDefault(f => f.Name == name);
             value.Add(
                 name,
-                field.Type is null ? throw new FormatException($"The {type} has no member '{name}' by its type.") : Value(types, field.Type, member, depth + 1)
+                field.Type is null ? throw new FormatException($"Type {type} does not declare member '{name}'.") : Value(types, field.Type, member, depth + 1)
             );
         }
 
@@ -93,23 +93,23 @@ internal static class TypedDataJson
             TypedData.CheckDepth(depth);
             return json.ValueKind == JsonValueKind.Array
                 ? json.EnumerateArray().Select(i => Value(types, item, i, depth + 1)).ToArray()
-                : throw new FormatException($"A {type} is a JSON array.");
+                : throw new FormatException($"A {type} value must be a JSON array.");
         }
 
         if (types.ContainsKey(type))
         {
             return json.ValueKind != JsonValueKind.Null
                 ? Struct(types, type, json, depth)
-                : throw new FormatException($"A {type} cannot be null: signers don't agree on what that is. Use a {type}[], which may be empty.");
+                : throw new FormatException($"A {type} value cannot be null, because signers encode null inconsistently. Use {type}[], which can be empty.");
         }
 
         return type switch
         {
             "string" => Text(json),
-            "bool" => json.ValueKind is JsonValueKind.True or JsonValueKind.False ? json.GetBoolean() : throw new FormatException("A bool is true or false."),
+            "bool" => json.ValueKind is JsonValueKind.True or JsonValueKind.False ? json.GetBoolean() : throw new FormatException("A bool value must be true or false."),
             "address" => Hex.TryParseAddress(Text(json), out var address)
                 ? address
-                : throw new FormatException("An address is 0x and 40 hex digits, whose case fits EIP-55 when it is mixed."),
+                : throw new FormatException("Invalid address: expected 0x followed by 40 hex digits, with a valid EIP-55 checksum if the case is mixed."),
             "bytes" => Hex.Parse(Text(json)),
             _ when TypedDataTypes.IsFixedBytes(type, out _) => Hex.Parse(Text(json)),
             _ => Integer(json),
@@ -122,38 +122,38 @@ internal static class TypedDataJson
         var digits = text.AsSpan(text.StartsWith('-') ? 1 : 0);
         if (digits.Length is 0 or > MaxIntegerDigits || digits.ContainsAnyExceptInRange('0', '9') || (digits[0] == '0' && text.Length > 1))
         {
-            throw new FormatException("An integer is written in decimal digits without leading zeros, point or exponent.");
+            throw new FormatException("Invalid integer: expected decimal digits without leading zeros, a decimal point or an exponent.");
         }
 
         var number = BigInteger.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
         return json.ValueKind == JsonValueKind.String || BigInteger.Abs(number) <= MaxJsonNumber
             ? number
-            : throw new FormatException("An integer above 2^53 − 1 must be a string: as a JSON number it may have been rounded.");
+            : throw new FormatException("An integer above 2^53 − 1 must be a string, because a JSON number may have been rounded.");
     }
 
     private static string Text(JsonElement json)
     {
         try
         {
-            return json.ValueKind == JsonValueKind.String ? json.GetString()! : throw new FormatException("A JSON string was expected.");
+            return json.ValueKind == JsonValueKind.String ? json.GetString()! : throw new FormatException("Expected a JSON string.");
         }
         catch (InvalidOperationException)
         {
-            throw new FormatException("A string has half a surrogate pair, which no UTF-8 can say.");
+            throw new FormatException("A string contains an unpaired surrogate, which cannot be encoded as UTF-8.");
         }
     }
 
     private static JsonElement Member(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value)
             ? value
-            : throw new FormatException($"The member '{name}' is missing.");
+            : throw new FormatException($"Required member '{name}' is missing.");
 
-    // By name, each once: JSON would let the last of two win.
+    // Rejects duplicate names, because JSON parsers would silently use the last value.
     private static List<(string Name, JsonElement Value)> Members(JsonElement json)
     {
         if (json.ValueKind != JsonValueKind.Object)
         {
-            throw new FormatException("A JSON object was expected.");
+            throw new FormatException("Expected a JSON object.");
         }
 
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -167,12 +167,12 @@ internal static class TypedDataJson
             }
             catch (InvalidOperationException)
             {
-                throw new FormatException("A member's name has half a surrogate pair.");
+                throw new FormatException("A member name contains an unpaired surrogate.");
             }
 
             if (!seen.Add(name))
             {
-                throw new FormatException($"The member '{name}' is there twice.");
+                throw new FormatException($"Duplicate member '{name}'.");
             }
 
             members.Add((name, property.Value));

@@ -2,19 +2,21 @@ using System.Globalization;
 
 namespace Hyperspace.Actors.Evm;
 
-/// <summary>A member of a struct type.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Type">An atomic type (<c>uint8</c>…<c>uint256</c>, <c>int8</c>…, <c>bytes1</c>…<c>bytes32</c>, <c>bool</c>,
-/// <c>address</c>), <c>bytes</c>, <c>string</c>, a struct's name, or an array <c>T[]</c>, <c>T[n]</c> of one.</param>
+/// <summary>A member of an EIP-712 struct type.</summary>
+/// <param name="Name">The name of the member.</param>
+/// <param name="Type">
+/// The type of the member: an atomic type (<c>uint8</c>…<c>uint256</c>, <c>int8</c>…, <c>bytes1</c>…<c>bytes32</c>, <c>bool</c>, <c>address</c>), <c>bytes</c>,
+/// <c>string</c>, a struct name, or an array (<c>T[]</c> or <c>T[n]</c>) of any of these.
+/// </param>
 internal readonly record struct TypedDataField(string Name, string Type);
 
-/// <summary>The type names of EIP-712, strictly: no aliases (<c>uint</c>), no leading zeros, no spaces.</summary>
+/// <summary>Strictly parses EIP-712 type names. Aliases such as <c>uint</c>, leading zeros and spaces are rejected.</summary>
 internal static class TypedDataTypes
 {
-    /// <summary>The member of an array type: <c>T</c> of <c>T[]</c> or <c>T[n]</c>; false when the type is no array.</summary>
-    /// <param name="type">A type's name.</param>
-    /// <param name="item">The items' type.</param>
-    /// <param name="length">How many items; null: any number.</param>
+    /// <summary>Parses an array type, <c>T[]</c> or <c>T[n]</c>. Returns false if the type is not an array.</summary>
+    /// <param name="type">The type name to parse.</param>
+    /// <param name="item">The item type, <c>T</c>.</param>
+    /// <param name="length">The fixed length, or null for a dynamic array.</param>
     public static bool TryArray(string type, out string item, out int? length)
     {
         (item, length) = (type, null);
@@ -39,7 +41,7 @@ internal static class TypedDataTypes
         return true;
     }
 
-    /// <summary>The type of what is in an array of arrays, at the bottom; the type itself when it is no array.</summary>
+    /// <summary>Returns the innermost element type of a possibly nested array, or the type itself if it is not an array.</summary>
     public static string Innermost(string type)
     {
         while (TryArray(type, out var item, out _))
@@ -50,31 +52,31 @@ internal static class TypedDataTypes
         return type;
     }
 
-    /// <summary>True for <c>bytesN</c> with N from 1 to 32.</summary>
+    /// <summary>Returns whether a type is <c>bytesN</c>, with N from 1 to 32.</summary>
     public static bool IsFixedBytes(string type, out int size) => Sized(type, "bytes", out size) && size <= 32;
 
-    /// <summary>True for <c>uintN</c> with N a multiple of 8 up to 256.</summary>
+    /// <summary>Returns whether a type is <c>uintN</c>, with N a multiple of 8 up to 256.</summary>
     public static bool IsUnsigned(string type, out int bits) => Sized(type, "uint", out bits) && IsWidth(bits);
 
-    /// <summary>True for <c>intN</c> with N a multiple of 8 up to 256.</summary>
+    /// <summary>Returns whether a type is <c>intN</c>, with N a multiple of 8 up to 256.</summary>
     public static bool IsSigned(string type, out int bits) => Sized(type, "int", out bits) && IsWidth(bits);
 
-    /// <summary>True for the types that are not made of others.</summary>
+    /// <summary>Returns whether a type is a built-in type, as opposed to a struct or an array.</summary>
     public static bool IsAtomic(string type) =>
         type is "string" or "bytes" or "bool" or "address" || IsFixedBytes(type, out _) || IsUnsigned(type, out _) || IsSigned(type, out _);
 
     /// <summary>
-    /// Throws unless every struct has an identifier for a name and for each member's, no member twice, and only types that are declared or
-    /// atomic. Structs may refer to themselves and to each other: the EIP leaves only data that does so undefined.
+    /// Validates struct types. Struct and member names must be identifiers, member names must be unique, and member types must be atomic or declared. Recursive
+    /// types are allowed, because EIP-712 leaves only cyclic data undefined.
     /// </summary>
-    /// <exception cref="FormatException">What is wrong.</exception>
+    /// <exception cref="FormatException">A type is invalid. The message describes the problem.</exception>
     public static void Check(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types)
     {
         foreach (var (name, fields) in types)
         {
             if (!IsIdentifier(name) || IsAtomic(name))
             {
-                throw new FormatException($"'{name}' cannot be the name of a struct type.");
+                throw new FormatException($"'{name}' is not a valid struct type name.");
             }
 
             var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -82,13 +84,13 @@ internal static class TypedDataTypes
             {
                 if (!IsIdentifier(field.Name) || !seen.Add(field.Name))
                 {
-                    throw new FormatException($"The {name} cannot have a member '{field.Name}', or not twice.");
+                    throw new FormatException($"Struct {name} has an invalid or duplicate member name '{field.Name}'.");
                 }
 
                 var innermost = Innermost(field.Type);
                 if (!types.ContainsKey(innermost) && !IsAtomic(innermost))
                 {
-                    throw new FormatException($"'{field.Type}' of {name}.{field.Name} is neither a type of EIP-712 nor a declared struct.");
+                    throw new FormatException($"Type '{field.Type}' of {name}.{field.Name} is neither an EIP-712 type nor a declared struct.");
                 }
             }
         }

@@ -4,36 +4,36 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Evm;
 
 /// <summary>
-/// Checks a file of vectors <c>{vectors:[{id, domain, domainTypes, types, primaryType, message, digest, privateKey, address,
-/// signature}], malleability?:[{digest, signer, signature, strictAccept}], mustReject?:[{domain, types, primaryType, message}]}</c>
-/// against this implementation and the library in use.
+/// Checks this EIP-712 implementation and the selected secp256k1 library against a file of test vectors. The file format is <c>{vectors:[{id, domain,
+/// domainTypes, types, primaryType, message, digest, privateKey, address, signature}], malleability?:[{digest, signer, signature, strictAccept}],
+/// mustReject?:[{domain, types, primaryType, message}]}</c>.
 /// </summary>
 public static class TypedDataVectors
 {
-    /// <summary>What came of the rows.</summary>
-    /// <param name="Passed">Rows of all three kinds that are as they must be.</param>
-    /// <param name="Failures">The others.</param>
+    /// <summary>The result of checking a file of test vectors.</summary>
+    /// <param name="Passed">The number of rows that passed, across all three sections.</param>
+    /// <param name="Failures">The rows that failed.</param>
     public sealed record Outcome(int Passed, IReadOnlyList<Failure> Failures);
 
-    /// <summary>A row that is not as it must be.</summary>
-    /// <param name="Kind"><c>vectors</c>, <c>malleability</c> or <c>mustReject</c>.</param>
-    /// <param name="Id">The row's id; its place in the file when it has none.</param>
-    /// <param name="Reason">What is wrong.</param>
+    /// <summary>A test vector that failed.</summary>
+    /// <param name="Kind">The section of the file: <c>vectors</c>, <c>malleability</c> or <c>mustReject</c>.</param>
+    /// <param name="Id">The row's ID, or its position in the file if it has no ID.</param>
+    /// <param name="Reason">The reason for the failure.</param>
     public sealed record Failure(string Kind, string Id, string Reason);
 
-    /// <summary>Checks every row of the file's root with the library in use.</summary>
-    /// <exception cref="FormatException">It is no file of vectors.</exception>
+    /// <summary>Checks every row of a test vector file with the selected secp256k1 library.</summary>
+    /// <exception cref="FormatException">The JSON is not a valid test vector file.</exception>
     public static Outcome Check(JsonElement file) => Check(file, Secp256k1.Library);
 
-    /// <summary>As <see cref="Check(JsonElement)"/>, with a library of the caller's.</summary>
+    /// <summary>Checks a test vector file like <see cref="Check(JsonElement)"/>, using the specified library.</summary>
     internal static Outcome Check(JsonElement file, ISecp256k1 library)
     {
         if (file.ValueKind != JsonValueKind.Object || !file.TryGetProperty("vectors", out _))
         {
-            throw new FormatException("The file must be a JSON object with 'vectors'.");
+            throw new FormatException("The file must be a JSON object with a 'vectors' member.");
         }
 
-        // Others' files may tell more of themselves; but rows under a misspelled name would pass unchecked.
+        // Third-party files can have extra metadata. Reject only near-miss names, because a misspelled section would be skipped silently.
         string[] kinds = ["vectors", "malleability", "mustReject"];
         if (
             file.EnumerateObject().Select(p => p.Name).FirstOrDefault(name => !kinds.Contains(name) && KnownNames.Nearest(name, kinds) is not null) is
@@ -79,19 +79,19 @@ public static class TypedDataVectors
         var (digest, expected) = (TypedDataJson.Digest(row), Hex.Parse(TypedDataJson.Text(row, "digest")));
         if (!digest.AsSpan().SequenceEqual(expected))
         {
-            return $"The digest is {Hex.Of(digest)}.";
+            return $"Digest mismatch: the computed digest is {Hex.Of(digest)}.";
         }
 
         var privateKey = Hex.Parse(TypedDataJson.Text(row, "privateKey"));
         if (!library.IsPrivateKey(privateKey))
         {
-            return "The private key is none.";
+            return "The private key is invalid.";
         }
 
         var (address, signature) = (Hex.Parse(TypedDataJson.Text(row, "address")), Hex.Parse(TypedDataJson.Text(row, "signature")));
-        return !library.AddressOf(privateKey).AsSpan().SequenceEqual(address) ? "The private key has another address."
-            : !library.Sign(privateKey, digest).AsSpan().SequenceEqual(signature) ? "The private key gives another signature."
-            : !library.IsSignedBy(address, digest, signature) ? "The signature recovers to another address."
+        return !library.AddressOf(privateKey).AsSpan().SequenceEqual(address) ? "The address does not match the private key."
+            : !library.Sign(privateKey, digest).AsSpan().SequenceEqual(signature) ? "Signing with the private key produces a different signature."
+            : !library.IsSignedBy(address, digest, signature) ? "The signature recovers to a different address."
             : null;
     }
 
@@ -104,21 +104,21 @@ public static class TypedDataVectors
         var (digest, signer) = (Hex.Parse(TypedDataJson.Text(row, "digest")), Hex.Parse(TypedDataJson.Text(row, "signer")));
         if (digest.Length != Secp256k1.DigestSize || signer.Length != Secp256k1.AddressSize)
         {
-            throw new FormatException("A digest has 32 bytes and a signer 20.");
+            throw new FormatException("The digest must be 32 bytes, and the signer 20 bytes.");
         }
 
-        // What is not even hex is refused as well.
+        // A signature that is not valid hex also counts as rejected.
         var accepted = Hex.TryParse(TypedDataJson.Text(row, "signature"), out var signature) && library.IsSignedBy(signer, digest, signature);
         return accepted == accepts ? null
-            : accepted ? "The signature was accepted."
-            : "The signature was refused.";
+            : accepted ? "The signature was accepted but should have been rejected."
+            : "The signature was rejected but should have been accepted.";
     }
 
     private static string? MustReject(JsonElement row, ISecp256k1 library)
     {
         try
         {
-            return $"It was hashed to {Hex.Of(TypedDataJson.Digest(row))}.";
+            return $"The data should have been rejected but was hashed to {Hex.Of(TypedDataJson.Digest(row))}.";
         }
         catch (FormatException)
         {

@@ -7,15 +7,15 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>A binding whose two signatures were checked.</summary>
-/// <param name="Peer">The peer.</param>
+/// <summary>An identity binding whose peer and wallet signatures have been verified.</summary>
+/// <param name="Peer">The ID of the bound peer.</param>
 /// <param name="Address">The wallet's 20-byte address.</param>
-/// <param name="IssuedMs">When it was made, in unix milliseconds by the maker's clock.</param>
+/// <param name="IssuedMs">The creation time, in Unix milliseconds according to the creator's clock.</param>
 public sealed record VerifiedBinding(PeerId Peer, ReadOnlyMemory<byte> Address, ulong IssuedMs);
 
 /// <summary>
-/// Identity bindings: a peer's key and a wallet that each signed the other (docs/protocol.md, "Identity binding").
-/// The wallet signs EIP-712 typed data, so that a wallet outside this process could too.
+/// Creates and verifies identity bindings, in which a peer key and a wallet sign each other (docs/protocol.md, "Identity binding"). The wallet signs EIP-712
+/// typed data, so an external wallet could also produce the signature.
 /// </summary>
 public static class IdentityBindings
 {
@@ -27,7 +27,7 @@ public static class IdentityBindings
         new Dictionary<string, IReadOnlyList<TypedDataField>> { [Primary] = [new("peerId", "string"), new("wallet", "address"), new("issuedMs", "uint64")] }
     );
 
-    /// <summary>Has each key sign the other.</summary>
+    /// <summary>Creates a binding in which the peer key and the wallet sign each other.</summary>
     public static IdentityBinding Create(KeyPair keys, IWallet wallet, DateTimeOffset now)
     {
         var issuedMs = (ulong)now.ToUnixTimeMilliseconds();
@@ -42,12 +42,12 @@ public static class IdentityBindings
         };
     }
 
-    /// <summary>Checks both signatures; null and a reason when either is not what it should be.</summary>
+    /// <summary>Verifies both signatures of a binding. Returns null and a reason if the binding is invalid.</summary>
     public static VerifiedBinding? Verify(IdentityBinding? binding, out string reason)
     {
         if (binding is null || binding.WalletAddress.Length != Secp256k1.AddressSize)
         {
-            reason = "there is no wallet address of 20 bytes";
+            reason = "the wallet address is missing or is not 20 bytes";
             return null;
         }
 
@@ -64,14 +64,14 @@ public static class IdentityBindings
 
         if (!key.Verify(PeerSignedBytes(binding.PeerPublicKey.Span, binding.WalletAddress.Span, binding.IssuedMs), binding.PeerSignature.Span))
         {
-            reason = "the peer's signature does not fit";
+            reason = "the peer's signature is invalid";
             return null;
         }
 
         var signer = Secp256k1.Library.RecoverAddress(WalletDigest(key.PeerId, binding.WalletAddress.Span, binding.IssuedMs), binding.WalletSignature.Span);
         if (!binding.WalletAddress.Span.SequenceEqual(signer))
         {
-            reason = "the wallet's signature does not fit";
+            reason = "the wallet's signature is invalid";
             return null;
         }
 

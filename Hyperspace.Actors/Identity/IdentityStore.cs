@@ -6,12 +6,14 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>The identity's files cannot be used; the message says which and what to do. It never holds a key.</summary>
+/// <summary>
+/// The exception that is thrown when a peer's identity files cannot be used. The message names the file and the remedy, and never contains a key.
+/// </summary>
 public sealed class IdentityStoreException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>
-/// A peer's identity in its data directory: <c>identity.key</c> (<c>ed25519:</c> and the seed in hex), <c>wallet.key</c>
-/// (<c>secp256k1:</c> and the private key in hex) and <c>identity.binding</c> (protobuf <c>IdentityBinding</c>), each 0600.
+/// Stores a peer's identity in its data directory, in three files with mode 0600: <c>identity.key</c> (<c>ed25519:</c> and the seed in hex), <c>wallet.key</c>
+/// (<c>secp256k1:</c> and the private key in hex) and <c>identity.binding</c> (a protobuf <c>IdentityBinding</c>).
 /// </summary>
 public static partial class IdentityStore
 {
@@ -32,11 +34,10 @@ public static partial class IdentityStore
         | UnixFileMode.OtherExecute;
 
     /// <summary>
-    /// Reads the identity, making what is not there yet. Each file appears whole or not at all, and of two processes
-    /// that start at once, both end up with the files of the first. The directory is made with mode 0700; one that
-    /// exists keeps its mode, but key files that others may read are refused.
+    /// Loads the identity and creates any missing files. Each file is created atomically, and if two processes start concurrently, both use the files that were
+    /// written first. A new directory gets mode 0700, and an existing directory keeps its mode. Key files that other users can access are rejected.
     /// </summary>
-    /// <exception cref="IdentityStoreException">A file is damaged, open to others, or does not belong to the rest.</exception>
+    /// <exception cref="IdentityStoreException">A file is corrupt, is accessible to other users, or does not match the other files.</exception>
     public static PeerIdentity LoadOrCreate(string dataDirectory, TimeProvider time)
     {
         CreateDirectory(dataDirectory);
@@ -59,7 +60,7 @@ public static partial class IdentityStore
         return new PeerIdentity(keys, wallet, LoadBinding(Path.Combine(dataDirectory, BindingFile), keys, wallet, time));
     }
 
-    /// <summary>Whether a data directory has an identity.</summary>
+    /// <summary>Returns whether a data directory contains an identity.</summary>
     public static bool IsIn(string dataDirectory) => File.Exists(Path.Combine(dataDirectory, KeyFile));
 
     private static T LoadKey<T>(string path, string prefix, Func<byte[], T> read, Func<byte[]> generate)
@@ -76,13 +77,13 @@ public static partial class IdentityStore
         {
             return text.StartsWith(prefix, StringComparison.Ordinal)
                 ? read(Convert.FromHexString(text.AsSpan(prefix.Length)))
-                : throw new FormatException($"it does not begin with '{prefix}'");
+                : throw new FormatException($"The file does not start with '{prefix}'.");
         }
         catch (FormatException e)
         {
             throw new IdentityStoreException(
-                $"The key file {path} is damaged: {e.Message} Restore it from a backup; without it this peer's name and money are lost. "
-                    + $"To start as a new peer, move it away together with {BindingFile}.",
+                $"The key file {path} is corrupt: {e.Message} Restore it from a backup. Without this key, the peer's identity and funds are lost. "
+                    + $"To start as a new peer, move this file and {BindingFile} out of the data directory.",
                 e
             );
         }
@@ -102,7 +103,7 @@ public static partial class IdentityStore
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new IdentityStoreException($"The file {path} is damaged. Delete it: it is made again from the two keys.", e);
+            throw new IdentityStoreException($"The file {path} is corrupt. Delete it, and it will be recreated from the two keys.", e);
         }
 
         return
@@ -111,8 +112,8 @@ public static partial class IdentityStore
             && verified.Address.Span.SequenceEqual(wallet.Address.Span)
             ? binding
             : throw new IdentityStoreException(
-                $"The file {path} does not bind {KeyFile} to {WalletFile}{(reason.Length > 0 ? $" ({reason})" : "")}. "
-                    + $"If a key was damaged, restore it from a backup; if you replaced one on purpose, delete {BindingFile}: it is made again."
+                $"The file {path} is not a valid binding of {KeyFile} to {WalletFile}{(reason.Length > 0 ? $" ({reason})" : "")}. "
+                    + $"If a key is corrupt, restore it from a backup. If you replaced a key intentionally, delete {BindingFile}, and it will be recreated."
             );
     }
 
@@ -121,13 +122,14 @@ public static partial class IdentityStore
         if (!OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & Others) != 0)
         {
             throw new IdentityStoreException(
-                $"Others on this machine can read or change {path}. Run: chmod 600 '{path}', and if it may have been read, start with a new one."
+                $"Other users on this machine can access {path}. Run: chmod 600 '{path}'. "
+                    + $"If another user may have read the file, replace it with a new one."
             );
         }
 
         return new FileInfo(path).Length <= MaxFileBytes
             ? File.ReadAllBytes(path)
-            : throw new IdentityStoreException($"The file {path} is damaged: it has more than {MaxFileBytes} bytes. Restore it from a backup.");
+            : throw new IdentityStoreException($"The file {path} is corrupt: it exceeds {MaxFileBytes} bytes. Restore it from a backup.");
     }
 
     private static void CreateDirectory(string path)
@@ -142,7 +144,9 @@ public static partial class IdentityStore
         }
     }
 
-    /// <summary>Writes beside the file, flushes to the disk, and moves it into place unless another process was first.</summary>
+    /// <summary>
+    /// Creates a file atomically: writes a temporary file, flushes it to disk, and moves it into place unless another process created the file first.
+    /// </summary>
     private static void WriteNew(string path, byte[] content)
     {
         var temporary = $"{path}.{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8))}.tmp";
@@ -165,7 +169,7 @@ public static partial class IdentityStore
                 file.Flush(flushToDisk: true);
             }
 
-            // On Unix File.Move looks, then renames: a file that was made in between would be replaced, and with it a wallet. A link never replaces.
+            // On Unix, File.Move checks and then renames, so it could overwrite a wallet that was created in between. A hard link never overwrites.
             if (OperatingSystem.IsWindows() || (Link(temporary, path) != 0 && !File.Exists(path)))
             {
                 File.Move(temporary, path, overwrite: false);
@@ -173,7 +177,7 @@ public static partial class IdentityStore
         }
         catch (IOException) when (File.Exists(path))
         {
-            // Another process made the file first; its content is the one that counts.
+            // Another process created the file first, so use that file.
         }
         finally
         {

@@ -4,12 +4,12 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>Who this peer is: its Ed25519 key, its wallet, and the binding by which each signed the other.</summary>
+/// <summary>A peer's identity: its Ed25519 key pair, its wallet, and the binding in which the two sign each other.</summary>
 /// <param name="Keys">The peer's key pair.</param>
 /// <param name="Wallet">The peer's wallet.</param>
-/// <param name="Binding">Proof that the two belong together.</param>
+/// <param name="Binding">The proof that the key pair and the wallet belong together.</param>
 public sealed record PeerIdentity(KeyPair Keys, IWallet Wallet, IdentityBinding Binding)
 {
-    /// <summary>The peer's id.</summary>
+    /// <summary>The peer's ID.</summary>
     public PeerId PeerId => Keys.PeerId;
 }

@@ -3,30 +3,30 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>What a <see cref="ReplayWindow"/> says of an envelope.</summary>
+/// <summary>The result of checking an envelope against a <see cref="ReplayWindow"/>.</summary>
 public enum ReplayVerdict
 {
-    /// <summary>Not seen before, and the author's newest of its type.</summary>
+    /// <summary>The envelope is new and is the author's newest of its type.</summary>
     Newest,
 
     /// <summary>
-    /// Not seen before, but the author has signed a newer one of its type: late for a record that replaces its predecessor, fine for one
-    /// that stands alone.
+    /// The envelope is new, but the author has signed a newer envelope of the same type. The envelope is stale if records of this type replace each other, and
+    /// valid if they are independent.
     /// </summary>
     Late,
 
-    /// <summary>Seen before: drop it.</summary>
+    /// <summary>The envelope is a duplicate and should be dropped.</summary>
     Replayed,
 }
 
 /// <summary>
-/// Which envelopes were seen: the last <paramref name="capacity"/> ids in order of arrival, and per author and type
-/// the latest time, for at most <paramref name="capacity"/> of them, the longest unheard forgotten first. Immutable and pure.
-/// An id that was forgotten is told from a fresh one by its time where the type allows it (<see cref="ReplayVerdict.Late"/>).
+/// Detects replayed envelopes. The window tracks the last <paramref name="capacity"/> envelope IDs, and the latest timestamp for up to
+/// <paramref name="capacity"/> author and type pairs with LRU eviction. If the record type allows it, an evicted envelope can still be detected by its
+/// timestamp (<see cref="ReplayVerdict.Late"/>). This type is immutable and does no I/O.
 /// </summary>
 public sealed class ReplayWindow(int capacity)
 {
-    private readonly int _capacity = capacity > 0 ? capacity : throw new ArgumentOutOfRangeException(nameof(capacity), "A window holds at least one envelope.");
+    private readonly int _capacity = capacity > 0 ? capacity : throw new ArgumentOutOfRangeException(nameof(capacity), "The capacity must be at least 1.");
 
     private ImmutableHashSet<string> Ids { get; init; } = [];
 
@@ -39,10 +39,10 @@ public sealed class ReplayWindow(int capacity)
 
     private long Clock { get; init; }
 
-    /// <summary>How many ids are remembered.</summary>
+    /// <summary>The number of tracked envelope IDs.</summary>
     public int Count => Ids.Count;
 
-    /// <summary>The window after this envelope, and what it is.</summary>
+    /// <summary>Checks an envelope and returns the updated window and the verdict.</summary>
     public (ReplayWindow Next, ReplayVerdict Verdict) Admit(SignedEnvelope envelope)
     {
         if (Ids.Contains(envelope.Id))

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>A wallet whose key is in this process's memory.</summary>
+/// <summary>A wallet that holds its private key in process memory.</summary>
 public sealed class Secp256k1Wallet : IWallet
 {
     private readonly byte[] _privateKey;
@@ -15,13 +15,13 @@ public sealed class Secp256k1Wallet : IWallet
         _address = Secp256k1.Library.AddressOf(privateKey);
     }
 
-    /// <summary>The library that signs and verifies: <c>libsecp256k1</c> or <c>NBitcoin</c>.</summary>
+    /// <summary>The name of the library that signs and verifies: <c>libsecp256k1</c> or <c>NBitcoin</c>.</summary>
     public static string Library => Secp256k1.Library.Name;
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Address => _address;
 
-    /// <summary>A new wallet from the operating system's randomness.</summary>
+    /// <summary>Generates a wallet using the operating system's random number generator.</summary>
     public static Secp256k1Wallet Generate()
     {
         byte[] key;
@@ -32,16 +32,16 @@ public sealed class Secp256k1Wallet : IWallet
         return new Secp256k1Wallet(key);
     }
 
-    /// <summary>The wallet of a 32-byte private key.</summary>
-    /// <exception cref="FormatException">Not 32 bytes, zero, or not below the curve's order.</exception>
+    /// <summary>Creates a wallet from a 32-byte private key.</summary>
+    /// <exception cref="FormatException">The key is not 32 bytes, is zero, or is not less than the curve order.</exception>
     public static Secp256k1Wallet FromPrivateKey(ReadOnlySpan<byte> privateKey) =>
         Secp256k1.Library.IsPrivateKey(privateKey)
             ? new Secp256k1Wallet(privateKey.ToArray())
-            : throw new FormatException("A secp256k1 private key is 32 bytes between 1 and n − 1.");
+            : throw new FormatException("A secp256k1 private key must be a 32-byte integer from 1 to n − 1.");
 
     /// <inheritdoc/>
     public byte[] SignDigest(ReadOnlySpan<byte> digest) => Secp256k1.Library.Sign(_privateKey, digest);
 
-    /// <summary>The 32-byte private key, for storing in a key file; keep it out of logs.</summary>
+    /// <summary>Returns the 32-byte private key for storage in a key file. Never log this value.</summary>
     internal byte[] ExportPrivateKey() => [.. _privateKey];
 }

@@ -4,17 +4,17 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>The deterministic encoding under this project's Ed25519 signatures: it depends on no serializer's whims.</summary>
+/// <summary>Writes the deterministic encoding that this project's Ed25519 signatures cover. The encoding is independent of any serializer.</summary>
 internal static class SignedBytes
 {
-    /// <summary>Bytes and texts: their length as an unsigned varint, then they.</summary>
+    /// <summary>Appends bytes or an encoded string, prefixed with the length as an unsigned varint.</summary>
     public static void Append(IBufferWriter<byte> writer, ReadOnlySpan<byte> value)
     {
         Varint.Write(writer, (ulong)value.Length);
         writer.Write(value);
     }
 
-    /// <summary>Numbers: 8 bytes, big-endian.</summary>
+    /// <summary>Appends a number as 8 big-endian bytes.</summary>
     public static void Append(IBufferWriter<byte> writer, ulong value)
     {
         BinaryPrimitives.WriteUInt64BigEndian(writer.GetSpan(8), value);

@@ -8,32 +8,32 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Identity;
 
-/// <summary>An envelope whose signature, version, size and times were checked.</summary>
-/// <param name="Id">SHA-256 of its signed bytes, lower-case hex: the same on every peer.</param>
-/// <param name="Type">One of <c>EnvelopeTypes</c>.</param>
-/// <param name="Author">Who signed it.</param>
-/// <param name="Time">When, by the author's hybrid clock.</param>
-/// <param name="Payload">The protobuf inside.</param>
-/// <param name="Bytes">The whole envelope in its canonical form, to be stored or relayed: nothing in it is unsigned.</param>
+/// <summary>An envelope whose signature, version, size and timestamps have been validated.</summary>
+/// <param name="Id">The SHA-256 hash of the signed bytes, in lowercase hex. The ID is the same on every peer.</param>
+/// <param name="Type">The record type, one of the <c>EnvelopeTypes</c> values.</param>
+/// <param name="Author">The peer that signed the envelope.</param>
+/// <param name="Time">The signing time, according to the author's hybrid clock.</param>
+/// <param name="Payload">The protobuf-encoded record.</param>
+/// <param name="Bytes">The entire envelope in canonical form, for storage or relay. The bytes contain no unsigned fields.</param>
 public sealed record SignedEnvelope(string Id, string Type, PeerId Author, HybridTime Time, ReadOnlyMemory<byte> Payload, ReadOnlyMemory<byte> Bytes)
 {
-    /// <summary>Largest envelope, in bytes; larger bodies are fetched by hash.</summary>
+    /// <summary>The maximum size of an envelope, in bytes. Larger content is fetched by hash.</summary>
     public const int MaxBytes = 512 * 1024;
 
-    /// <summary>How far ahead an author's clock may be.</summary>
+    /// <summary>The maximum time by which an author's clock can be ahead of the local clock.</summary>
     public static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(5);
 
     private const uint Version = 1;
 
-    // The end of the year 9999, after which there are no dates.
+    // The end of the year 9999, the latest representable date.
     private const ulong MaxWallMs = 253_402_300_799_999;
 
-    // Unknown fields are not signed: whoever relays an envelope must not carry a stranger's additions on.
+    // Unknown fields are not signed, so discard them to avoid relaying data that a third party added.
     private static readonly MessageParser<Envelope> Parser = Envelope.Parser.WithDiscardUnknownFields(true);
     private static readonly byte[] Domain = Encoding.ASCII.GetBytes("hyperspace-envelope:1");
 
-    /// <summary>Signs <paramref name="payload"/>.</summary>
-    /// <exception cref="ArgumentException">The envelope would be over <see cref="MaxBytes"/>.</exception>
+    /// <summary>Signs <paramref name="payload"/> and wraps it in an envelope.</summary>
+    /// <exception cref="ArgumentException">The envelope would exceed <see cref="MaxBytes"/>.</exception>
     public static SignedEnvelope Seal(KeyPair author, string type, ReadOnlyMemory<byte> payload, HybridTime time, TimeSpan? lifetime = null)
     {
         var envelope = new Envelope
@@ -51,18 +51,18 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         var bytes = envelope.ToByteArray();
         return bytes.Length <= MaxBytes
             ? new SignedEnvelope(IdOf(signed), type, author.PeerId, time, payload, bytes)
-            : throw new ArgumentException($"The envelope has {bytes.Length} bytes; at most {MaxBytes} fit.", nameof(payload));
+            : throw new ArgumentException($"The envelope is {bytes.Length} bytes; the maximum is {MaxBytes}.", nameof(payload));
     }
 
     /// <summary>
-    /// Opens an envelope that came from anywhere; pure. Returns null and a reason when it is damaged, oversized, of
-    /// another version, unsigned, mis-signed, expired, or from too far in the future.
+    /// Parses and verifies an untrusted envelope. Returns null and a reason if the envelope is malformed, oversized, expired or dated too far in the future, or
+    /// has an unsupported version or an invalid signature.
     /// </summary>
     public static SignedEnvelope? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason)
     {
         if (bytes.Length is 0 or > MaxBytes)
         {
-            reason = $"an envelope has 1 to {MaxBytes} bytes, not {bytes.Length}";
+            reason = $"the envelope is {bytes.Length} bytes, but must be 1 to {MaxBytes} bytes";
             return null;
         }
 
@@ -75,7 +75,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException)
         {
-            reason = "the bytes are no envelope: " + e.Message;
+            reason = "the envelope is malformed: " + e.Message;
             return null;
         }
 
@@ -83,11 +83,11 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         var signed = SignedBytesOf(envelope);
         reason = envelope switch
         {
-            { Version: not Version } => $"envelope version {envelope.Version} is not known",
-            { Type.Length: 0 or > 128 } => "the type has 1 to 128 characters",
-            _ when envelope.WallMs > nowMs + (ulong)MaxClockSkew.TotalMilliseconds => "it is from the future",
-            _ when envelope.ExpiresMs != 0 && envelope.ExpiresMs < nowMs => "it has expired",
-            _ when !author.Verify(signed, envelope.Signature.Span) => "the signature is not the author's",
+            { Version: not Version } => $"envelope version {envelope.Version} is not supported",
+            { Type.Length: 0 or > 128 } => "the envelope type must be 1 to 128 characters long",
+            _ when envelope.WallMs > nowMs + (ulong)MaxClockSkew.TotalMilliseconds => "the envelope's timestamp is in the future",
+            _ when envelope.ExpiresMs != 0 && envelope.ExpiresMs < nowMs => "the envelope has expired",
+            _ when !author.Verify(signed, envelope.Signature.Span) => "the signature does not match the author",
             _ => "",
         };
         return reason.Length > 0
@@ -102,25 +102,28 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
             );
     }
 
-    /// <summary>As <see cref="Open"/>, as of the moment when it was signed: for what is judged by other clocks, or holds for ever.</summary>
+    /// <summary>
+    /// Verifies an envelope like <see cref="Open"/>, but as of its signing time. Use this method for records that never expire or whose age is checked
+    /// separately.
+    /// </summary>
     public static SignedEnvelope? OpenAsSigned(ReadOnlyMemory<byte> bytes, out string reason)
     {
         try
         {
             var wallMs = Envelope.Parser.ParseFrom(bytes.Span).WallMs;
-            reason = "its time is out of range";
+            reason = "the envelope's timestamp is out of range";
             return wallMs > MaxWallMs ? null : Open(bytes, DateTimeOffset.FromUnixTimeMilliseconds((long)wallMs), out reason);
         }
         catch (InvalidProtocolBufferException e)
         {
-            reason = "the bytes are no envelope: " + e.Message;
+            reason = "the envelope is malformed: " + e.Message;
             return null;
         }
     }
 
     /// <summary>
-    /// Opens an envelope that was verified before it was stored under its id; null when it is not the one of that id. The
-    /// hash is compared instead of the signature, and its times are not judged again: clocks may have been set since.
+    /// Parses an envelope that was verified before it was stored, and returns null if it does not match the ID. This method checks the hash instead of the
+    /// signature. Timestamps are not checked again, because the clock may have changed.
     /// </summary>
     public static SignedEnvelope? OpenStored(ReadOnlyMemory<byte> bytes, string id)
     {
@@ -144,7 +147,9 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         }
     }
 
-    /// <summary>What the author signs (docs/protocol.md, "Envelopes"): neither protobuf's field order nor unknown fields matter.</summary>
+    /// <summary>
+    /// Returns the bytes that the author signs (docs/protocol.md, "Envelopes"). The result is independent of protobuf field order and unknown fields.
+    /// </summary>
     private static byte[] SignedBytesOf(Envelope envelope)
     {
         var writer = new ArrayBufferWriter<byte>(envelope.Payload.Length + 192);

@@ -15,17 +15,17 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments;
 
-/// <summary>Wires payment channels into a peer.</summary>
+/// <summary>Extension methods that add payment channels to a peer.</summary>
 public static class MicropaymentsExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.PayerChannels"/>, <see cref="ActorKeys.PayeeChannels"/> and <see cref="ActorKeys.Channels"/>,
-    /// and serves <c>channel.*</c>. Call it after the engine. Needs <see cref="PeerOptions"/>,
-    /// <see cref="PeerIdentity"/>, <see cref="TimeProvider"/> and <see cref="IRpc"/> among the services.
+    /// Registers <see cref="ActorKeys.PayerChannels"/>, <see cref="ActorKeys.PayeeChannels"/>, <see cref="ActorKeys.Channels"/> and the <c>channel.*</c> RPC
+    /// handlers. Call this method after registering the engine. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="TimeProvider"/>
+    /// and <see cref="IRpc"/> services.
     /// </summary>
     public static AkkaConfigurationBuilder WithMicropayments(this AkkaConfigurationBuilder builder) => builder.WithMicropayments(new PayerTimes());
 
-    /// <summary>As above, with other times to wait.</summary>
+    /// <summary>Registers the payment channel actors and RPC handlers with custom payer timeouts.</summary>
     internal static AkkaConfigurationBuilder WithMicropayments(this AkkaConfigurationBuilder builder, PayerTimes times) =>
         builder
             .WithChannels(times, (_, resolver) =>
@@ -54,10 +54,10 @@ public static class MicropaymentsExtensions
                 }
             );
 
-    /// <summary>The channels alone, as every process of a cluster has them.</summary>
-    /// <param name="builder">The system.</param>
-    /// <param name="times">How long payers wait for what.</param>
-    /// <param name="calls">Makes what calls payees.</param>
+    /// <summary>Registers only the payer and payee channel regions, which run in every process of a cluster.</summary>
+    /// <param name="builder">The actor system builder.</param>
+    /// <param name="times">The payer's timeouts and retry delays.</param>
+    /// <param name="calls">A factory for the function that makes RPC calls to payees.</param>
     internal static AkkaConfigurationBuilder WithChannels(
         this AkkaConfigurationBuilder builder,
         PayerTimes times,

@@ -12,19 +12,19 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments;
 
-/// <summary>Wires what channels on chain need besides themselves into a peer.</summary>
+/// <summary>Extension methods that add the supporting actors for on-chain channels to a peer.</summary>
 public static class OnChainExtensions
 {
     private static readonly TimeSpan TransferInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.ChannelWatch"/>, if <paramref name="options"/> has a chain, and <see cref="ActorKeys.Transfers"/>. Call it
-    /// after the channels. Needs <see cref="IChains"/>, <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> among the services.
+    /// Registers <see cref="ActorKeys.Transfers"/> and, if <paramref name="options"/> configures a chain, <see cref="ActorKeys.ChannelWatch"/>. Call this
+    /// method after registering the channels. Requires the <see cref="IChains"/>, <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
     /// </summary>
     public static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         builder.WithChannelsOnChain(options, new ChannelWatch { SettleAtMicro = options.SettleChannelAtMicro }, TransferInterval);
 
-    /// <summary>As above, with other times to wait.</summary>
+    /// <summary>Registers the supporting actors for on-chain channels with a custom watch policy and transfer interval.</summary>
     internal static AkkaConfigurationBuilder WithChannelsOnChain(
         this AkkaConfigurationBuilder builder,
         PeerOptions options,

@@ -12,12 +12,12 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Bridge;
 
 /// <summary>
-/// Moves channels to other chains. For each transfer it looks how the channels stand, journals what follows, and asks for the
-/// next step if nothing does; after a restart it goes on from there.
+/// Moves channels to other chains. For each transfer, the actor reads the channels' state and either persists the progress or requests the next step. Transfers
+/// resume after a restart.
 /// </summary>
 internal sealed class TransferActor : JournaledActor, IWithTimers
 {
-    // Closing and opening wait for confirmations of their chains.
+    // Closing and opening a channel both wait for on-chain confirmations.
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
@@ -42,13 +42,13 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             }
         });
         Command<TransferCommands.Begin>(begin =>
-            CheckAsync(begin).PipeTo(Self, Sender, failure: e => new Refusal(ErrorCodes.Timeout, $"The channels did not answer: {e.Message} Try again."))
+            CheckAsync(begin).PipeTo(Self, Sender, failure: e => new Refusal(ErrorCodes.Timeout, $"The channels did not respond: {e.Message} Try again."))
         );
         Command<Checked>(OnChecked);
         Command<TransferCommands.Get>(get =>
             Sender.Tell(
                 (object?)_state.Transfers.GetValueOrDefault(get.ChannelId)?.View()
-                    ?? new Refusal(ErrorCodes.NotFound, "This channel was never moved to another chain.")
+                    ?? new Refusal(ErrorCodes.NotFound, "No transfer to another chain was found for this channel.")
             )
         );
         Command<Continue>(OnContinue);
@@ -69,13 +69,13 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>What the decision needs to know: the channel, and whether the wallet can fund the new one.</summary>
+    /// <summary>Loads the channel to transfer and checks that the wallet can fund the new channel.</summary>
     private async Task<object> CheckAsync(TransferCommands.Begin begin)
     {
         var answer = await _registry.Get<ActorKeys.Channels>().Ask<object>(new GetChannelTotals(), AskTimeout);
         if (answer is not ChannelTotals totals)
         {
-            return answer as Refusal ?? new Refusal(ErrorCodes.Internal, "The list of channels gave no answer.");
+            return answer as Refusal ?? new Refusal(ErrorCodes.Internal, "The channel list did not respond.");
         }
 
         var channel = totals.Paying.FirstOrDefault(c => c.ChannelId == begin.ChannelId);
@@ -90,8 +90,8 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
                 {
                     return new Refusal(
                         ErrorCodes.PaymentInsufficient,
-                        $"This peer's wallet has {has} units of {chain.Options.Token.Currency} on chain {begin.ToChainId}, and the new channel needs "
-                            + $"up to {needed}. Tokens do not cross by themselves: bring them there first."
+                        $"This peer's wallet has {has} units of {chain.Options.Token.Currency} on chain {begin.ToChainId}, but the new channel needs "
+                            + $"up to {needed}. Tokens are not bridged automatically. Fund the wallet on that chain first."
                     );
                 }
             }
@@ -99,7 +99,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             {
                 return new Refusal(
                     ErrorCodes.PeerUnreachable,
-                    $"Chain {begin.ToChainId} cannot be asked what this peer's wallet has there; nothing was done. {(e is IOException ? e.Message : "")}"
+                    $"Could not read the wallet's balance on chain {begin.ToChainId}. The transfer was not started. {(e is IOException ? e.Message : "")}"
                 );
             }
         }
@@ -130,7 +130,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
     {
         if (_state.Transfers.GetValueOrDefault(go.ChannelId) is { IsOver: false } transfer && _busy.Add(go.ChannelId))
         {
-            StepAsync(transfer).PipeTo(Self, failure: e => new StepEnded(go.ChannelId, null, null, e is AskTimeoutException ? "No answer yet." : e.Message));
+            StepAsync(transfer).PipeTo(Self, failure: e => new StepEnded(go.ChannelId, null, null, e is AskTimeoutException ? "No response yet." : e.Message));
         }
     }
 
@@ -140,7 +140,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         var payers = _registry.Get<ActorKeys.PayerChannels>();
         if (await payers.Ask<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) is not PayerChannelHistory history)
         {
-            return new StepEnded(id, null, null, "The channels to this payee gave no answer.");
+            return new StepEnded(id, null, null, "The channels to this payee did not respond.");
         }
 
         if (TransferState.Observe(transfer, history.Channels) is { } seen)
@@ -155,7 +155,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
         var answer = await payers.Ask<object>(step, StepTimeout);
         if (answer is Refusal refusal)
         {
-            // It may have been done all the same: only how the channels stand tells.
+            // The step may have succeeded despite the refusal, so check the channels' state.
             var after = await payers.Ask<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) as PayerChannelHistory;
             return new StepEnded(
                 id,
@@ -176,7 +176,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             return;
         }
 
-        // An answer to a step that is over, from before a restart of this actor, says nothing.
+        // Ignore a result for a step that already completed. Such a result can arrive after an actor restart.
         if (stepped.Happened is null || stepped.Step != transfer.Step)
         {
             if (stepped.Problem is not null)
@@ -194,7 +194,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             FaultPoints.Hit(happened is TransferEvents.Closed ? "bridge.closed" : "bridge.ended");
             if (happened is TransferEvents.Failed failed)
             {
-                Log.Warning("The transfer of channel {0} ended: {1}", failed.ChannelId, failed.Reason);
+                Log.Warning("Transfer of channel {0} failed: {1}", failed.ChannelId, failed.Reason);
             }
 
             Self.Tell(new Continue(happened.ChannelId));

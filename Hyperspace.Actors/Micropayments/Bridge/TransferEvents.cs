@@ -4,33 +4,33 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Bridge;
 
-/// <summary>What happened to a transfer.</summary>
+/// <summary>A persisted event of a cross-chain channel transfer.</summary>
 internal interface ITransferEvent
 {
-    /// <summary>The channel that is moved.</summary>
+    /// <summary>The ID of the channel that is being transferred.</summary>
     ChannelId ChannelId { get; }
 }
 
-/// <summary>Events of <see cref="TransferState"/>.</summary>
+/// <summary>The persisted events of <see cref="TransferState"/>.</summary>
 internal static class TransferEvents
 {
-    /// <summary>It is wanted; nothing is done yet.</summary>
+    /// <summary>A transfer was requested. No step has run yet.</summary>
     internal sealed record Begun(ChannelId ChannelId, ChannelKey ChannelKey, ulong FromChainId, ulong ToChainId, DateTimeOffset At) : ITransferEvent;
 
-    /// <summary>The channel is closed, and this came back.</summary>
+    /// <summary>The original channel was closed, and the specified amount was refunded.</summary>
     internal sealed record Closed(ChannelId ChannelId, ulong RefundedMicro) : ITransferEvent;
 
-    /// <summary>The new channel is open at the payee.</summary>
+    /// <summary>The payee opened the new channel.</summary>
     internal sealed record Opened(ChannelId ChannelId, ChannelId NewChannelId) : ITransferEvent;
 
-    /// <summary>It goes no further.</summary>
+    /// <summary>The transfer failed permanently.</summary>
     internal sealed record Failed(ChannelId ChannelId, string Reason) : ITransferEvent;
 }
 
-/// <summary>Transfers in the payments journal (<c>bridge_journal.proto</c>).</summary>
+/// <summary>The payments journal serialization (<c>bridge_journal.proto</c>) for channel transfers.</summary>
 internal static class TransferJournal
 {
-    /// <summary>Every event.</summary>
+    /// <summary>The journal format for all transfer events.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<TransferEvents.Begun, TransferBegunV1>(

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Bridge;
 
-/// <summary>One transfer.</summary>
+/// <summary>The state of one channel's transfer to another chain.</summary>
 internal sealed record Transfer(TransferEvents.Begun Begun, TransferStep Step, ulong MovedMicro, ChannelId? NewChannelId, string? Error)
 {
     public bool IsOver => Step is TransferStep.Done or TransferStep.Failed;
@@ -15,21 +15,23 @@ internal sealed record Transfer(TransferEvents.Begun Begun, TransferStep Step, u
     public ChannelTransferView View() => new(Begun.ChannelId, Begun.FromChainId, Begun.ToChainId, Step, Moved, NewChannelId, Error);
 }
 
-/// <summary>All transfers, by the channel that is moved. Each step is asked for until its outcome is known, and asking twice does it once.</summary>
+/// <summary>The state of all cross-chain transfers, keyed by the original channel. Each step is idempotent and is retried until its outcome is known.</summary>
 internal sealed record TransferState
 {
-    /// <summary>Transfers under way at once.</summary>
+    /// <summary>The maximum number of concurrent transfers.</summary>
     public const int MaxOpen = 100;
 
     public ImmutableDictionary<ChannelId, Transfer> Transfers { get; init; } = ImmutableDictionary<ChannelId, Transfer>.Empty;
 
     public IEnumerable<Transfer> Open => Transfers.Values.Where(transfer => !transfer.IsOver);
 
-    /// <summary>The event to journal, a refusal, or neither when it is under way already.</summary>
-    /// <param name="begin">What is asked for.</param>
-    /// <param name="channel">The channel as its payer's side has it; null: there is none.</param>
-    /// <param name="chains">Ids of the chains that this peer is set up for and that have an escrow.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>
+    /// Decides whether to start a transfer and returns the event to persist or a refusal. Both are null if the same transfer was already started.
+    /// </summary>
+    /// <param name="begin">The transfer request.</param>
+    /// <param name="channel">The payer's view of the channel, or null if the channel does not exist.</param>
+    /// <param name="chains">The IDs of the configured chains that have an escrow.</param>
+    /// <param name="now">The current time.</param>
     public (TransferEvents.Begun? Event, Refusal? Refusal) Decide(
         TransferCommands.Begin begin,
         PayerChannelView? channel,
@@ -41,40 +43,42 @@ internal sealed record TransferState
         return channel switch
         {
             _ when known is not null && known.Begun.ToChainId == begin.ToChainId && known.Step != TransferStep.Failed => (null, null),
-            _ when known is { IsOver: false } => (null, new Refusal(ErrorCodes.Conflict, $"The channel is on its way to chain {known.Begun.ToChainId}.")),
+            _ when known is { IsOver: false } => (null, new Refusal(ErrorCodes.Conflict, $"The channel is already being transferred to chain {known.Begun.ToChainId}.")),
             null or { PayeePeerId: null } => (
                 null,
-                new Refusal(ErrorCodes.ChannelNotFound, "This peer pays over no such channel; micropayments.channel.list shows those that it has.")
+                new Refusal(ErrorCodes.ChannelNotFound, "This peer has no outgoing channel with that ID. Call micropayments.channel.list to list its channels.")
             ),
-            { OnChain: false } => (null, new Refusal(ErrorCodes.ChannelRefused, "The channel is on trust, and has nothing on a chain to move.")),
+            { OnChain: false } => (null, new Refusal(ErrorCodes.ChannelRefused, "The channel is a credit channel and has no on-chain deposit to transfer.")),
             { Opening: true } or { Phase: not ChannelPhase.Open } => (
                 null,
-                new Refusal(ErrorCodes.ChannelRefused, "The channel is being opened, or is closed or being closed; only an open one can be moved.")
+                new Refusal(ErrorCodes.ChannelRefused, "Only an open channel can be transferred. This channel is opening, closing or closed.")
             ),
             _ when !chains.Contains(begin.ToChainId) => (
                 null,
                 new Refusal(
                     ErrorCodes.ChainNotConfigured,
-                    $"This peer is not set up for chain {begin.ToChainId} with an escrow. Describe it in chains.json, and start the peer again."
+                    $"Chain {begin.ToChainId} is not configured with an escrow on this peer. Add it to chains.json, and restart the peer."
                 )
             ),
-            _ when channel.ChainId == begin.ToChainId => (null, new Refusal(ErrorCodes.InvalidParams, $"The channel is on chain {begin.ToChainId} already.")),
+            _ when channel.ChainId == begin.ToChainId => (null, new Refusal(ErrorCodes.InvalidParams, $"The channel is already on chain {begin.ToChainId}.")),
             _ when channel.Deposit.MicroUnits <= channel.Accepted.MicroUnits => (
                 null,
-                new Refusal(ErrorCodes.ChannelRefused, "Nothing is left of the channel's deposit; close it.")
+                new Refusal(ErrorCodes.ChannelRefused, "The channel's deposit is exhausted. Close the channel instead.")
             ),
             _ when Open.Any(transfer => transfer.Begun.ChannelKey == channel.ChannelKey) => (
                 null,
-                new Refusal(ErrorCodes.Conflict, "Another channel to this payee is being moved; wait for it.")
+                new Refusal(ErrorCodes.Conflict, "Another channel to this payee is being transferred. Wait for that transfer to finish.")
             ),
-            _ when Open.Count() >= MaxOpen => (null, new Refusal(ErrorCodes.RateLimited, $"{MaxOpen} channels are being moved already; try again later.")),
+            _ when Open.Count() >= MaxOpen => (null, new Refusal(ErrorCodes.RateLimited, $"Too many channel transfers are in progress (maximum {MaxOpen}). Try again later.")),
             _ => (new TransferEvents.Begun(begin.ChannelId, channel.ChannelKey, channel.ChainId, begin.ToChainId, now), null),
         };
     }
 
-    /// <summary>What follows from the channels of the transfer's key; null: the step must be asked for.</summary>
-    /// <param name="transfer">The transfer.</param>
-    /// <param name="channels">All of them, closed ones too, the one in use last.</param>
+    /// <summary>
+    /// Returns the event implied by the current state of the payee's channels, or null if the transfer's current step still has to be requested.
+    /// </summary>
+    /// <param name="transfer">The transfer to evaluate.</param>
+    /// <param name="channels">All channels with the transfer's channel key, including closed channels, with the current channel last.</param>
     public static ITransferEvent? Observe(Transfer transfer, IReadOnlyList<PayerChannelView> channels)
     {
         var id = transfer.Begun.ChannelId;
@@ -90,14 +94,13 @@ internal sealed record TransferState
                     null or { ChannelId: null } or { Opening: true } or { Phase: not ChannelPhase.Open } => null,
                     var last when last.ChannelId == id => null,
 
-                    // Only this operation opens one on that chain with that deposit while it is under way.
+                    // While the transfer is in progress, only the transfer opens a channel on that chain with that deposit.
                     { OnChain: true } open when open.ChainId == transfer.Begun.ToChainId && open.Deposit.MicroUnits == transfer.MovedMicro =>
                         new TransferEvents.Opened(id, open.ChannelId.Value),
                     var other => new TransferEvents.Failed(
                         id,
-                        $"Another channel to this payee, {other.ChannelId}, was opened meanwhile. "
-                            + $"{transfer.Moved} came back on chain {transfer.Begun.FromChainId}; "
-                            + $"close that one and open one on chain {transfer.Begun.ToChainId}."
+                        $"Another channel to this payee, {other.ChannelId}, was opened during the transfer. {transfer.Moved} was refunded on chain "
+                            + $"{transfer.Begun.FromChainId}. Close that channel, and open a new one on chain {transfer.Begun.ToChainId}."
                     ),
                 };
             default:
@@ -108,9 +111,11 @@ internal sealed record TransferState
     private static ITransferEvent Closed(Transfer transfer, ulong refundedMicro) =>
         refundedMicro > 0
             ? new TransferEvents.Closed(transfer.Begun.ChannelId, refundedMicro)
-            : new TransferEvents.Failed(transfer.Begun.ChannelId, "The channel is closed, and nothing was left of its deposit to move.");
+            : new TransferEvents.Failed(transfer.Begun.ChannelId, "The channel was closed with no remaining deposit to transfer.");
 
-    /// <summary>What follows from a refusal of the step that was asked for; null: it is asked for again.</summary>
+    /// <summary>
+    /// Returns the event that fails the transfer after a step was refused, or null if the refusal is transient and the step should be retried.
+    /// </summary>
     public static ITransferEvent? Decide(Transfer transfer, Refusal refusal) =>
         refusal.Code switch
         {
@@ -123,11 +128,12 @@ internal sealed record TransferState
             or ErrorCodes.Internal => null,
             _ when transfer.Step == TransferStep.Closing => new TransferEvents.Failed(
                 transfer.Begun.ChannelId,
-                $"The channel was not closed, and is as it was: {refusal.Message}"
+                $"The channel could not be closed and is unchanged: {refusal.Message}"
             ),
             _ => new TransferEvents.Failed(
                 transfer.Begun.ChannelId,
-                $"The new channel was not opened: {refusal.Message} {transfer.Moved} came back to this peer's wallet on chain {transfer.Begun.FromChainId}."
+                $"The new channel could not be opened: {refusal.Message} {transfer.Moved} was refunded to this peer's wallet on chain "
+                    + $"{transfer.Begun.FromChainId}."
             ),
         };
 
@@ -138,10 +144,10 @@ internal sealed record TransferState
             TransferEvents.Closed e => With(e.ChannelId, t => t with { Step = TransferStep.Opening, MovedMicro = e.RefundedMicro, Error = null }),
             TransferEvents.Opened e => With(e.ChannelId, t => t with { Step = TransferStep.Done, NewChannelId = e.NewChannelId, Error = null }),
             TransferEvents.Failed e => With(e.ChannelId, t => t with { Step = TransferStep.Failed, Error = e.Reason }),
-            _ => throw new InvalidOperationException($"{happened.GetType()} is no event of a transfer."),
+            _ => throw new InvalidOperationException($"Unexpected event {happened.GetType()} for a transfer."),
         };
 
-    /// <summary>What keeps a transfer; not journalled.</summary>
+    /// <summary>Records the error that is delaying a transfer. The error is not persisted.</summary>
     public TransferState WithProblem(ChannelId channelId, string problem) => With(channelId, t => t.IsOver ? t : t with { Error = problem });
 
     private TransferState With(ChannelId channelId, Func<Transfer, Transfer> change) =>

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Chain;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>Gets what is due onto its chain.</summary>
+/// <summary>Settles due charges on chain.</summary>
 internal sealed partial class ChargeActor
 {
     private void CheckSettlements()
@@ -38,7 +38,9 @@ internal sealed partial class ChargeActor
         }
     }
 
-    /// <summary>Submits the transaction, which the same intent makes safe to do again, and waits a while for its end.</summary>
+    /// <summary>
+    /// Submits a settlement transaction and waits a limited time for it to become final. Resubmitting is safe because the intent ID is the same.
+    /// </summary>
     private async Task<ChainIntentView> SubmitAsync(ChargePayment payment)
     {
         var chain = _registry.Get<ActorKeys.Chain>();
@@ -50,7 +52,7 @@ internal sealed partial class ChargeActor
 
         return answer is ChainIntentView view
             ? view
-            : throw new InvalidOperationException(answer is Refusal refusal ? refusal.Message : $"The chain answered with {answer.GetType().Name}.");
+            : throw new InvalidOperationException(answer is Refusal refusal ? refusal.Message : $"Unexpected reply from the chain actor: {answer.GetType().Name}.");
     }
 
     private void OnSettlement(SettlementProgress news)
@@ -58,19 +60,19 @@ internal sealed partial class ChargeActor
         _settling.Remove(news.PaymentId);
         if (news.Failure is not null)
         {
-            Log.Warning("A charge of {0} is not settled yet: {1}", _state.PayerKey, news.Failure);
+            Log.Warning("Settlement of a charge from {0} did not complete; will retry: {1}", _state.PayerKey, news.Failure);
             return;
         }
 
         switch (_state.Decide(news.PaymentId, news.View!))
         {
             case null:
-                // Pending is not a failure: the next look at what is due asks again.
+                // A pending transaction is not a failure. The next settlement check polls it again.
                 break;
             case var happening:
                 if (happening is ChargeEvents.Failed failed)
                 {
-                    Log.Warning("A charge of {0} cannot be settled, so it is owed: {1}", _state.PayerKey, failed.Reason);
+                    Log.Warning("Settlement of a charge from {0} failed; the amount is now owed: {1}", _state.PayerKey, failed.Reason);
                 }
 
                 PersistAndReply(new ChargeDecision(happening, new object()), ActorRefs.Nobody);

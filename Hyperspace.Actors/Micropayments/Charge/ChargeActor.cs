@@ -14,9 +14,9 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// The charges of one payer: journals what <see cref="ChargeState"/> decides, then replies, and gets what is due onto its
-/// chain. While one write is under way, the next commands are decided and wait; they are written together, so that many
-/// credentials cost one flush of the disk. State runs ahead of the journal, replies never do: a write that fails ends the actor.
+/// Manages the HTTP charges of one payer. The actor persists each decision of <see cref="ChargeState"/> before replying, and settles due charges on chain.
+/// Events that occur during a journal write are batched, so many credentials share one disk flush. The in-memory state can be ahead of the journal, so a failed
+/// write stops the actor.
 /// </summary>
 internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 {
@@ -75,7 +75,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         Command<SettlementProgress>(OnSettlement);
         Command<ReceiveTimeout>(_ => Rest());
         Command<ChargedPayerListed>(_ => { });
-        Command<Refusal>(refusal => Log.Warning("The list of payers keeps {0}: {1}", PersistenceId, refusal.Message));
+        Command<Refusal>(refusal => Log.Warning("Failed to remove {0} from the payer list: {1}", PersistenceId, refusal.Message));
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -93,13 +93,13 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     {
         if (_replies.Count + _unlisted.Count >= MaxWaiting)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many payments of this address wait for the journal; try again. Nothing was charged."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many payments from this address are waiting to be persisted. Nothing was charged. Try again."));
             return;
         }
 
         if (!_listed)
         {
-            // The list has to know whom to wake after a restart before anything of it can be open.
+            // Add the payer to the list before accepting a charge, so that its actor is reactivated after a restart.
             _unlisted.Enqueue((Sender, accept));
             if (_unlisted.Count == 1)
             {
@@ -175,7 +175,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         Write();
     }
 
-    /// <summary>Writes what was decided, unless a write is under way; then what waits is written after it, together.</summary>
+    /// <summary>Persists the pending events. If a write is already in progress, the events are written together after it completes.</summary>
     private void Write()
     {
         if (_left > 0)

@@ -3,31 +3,31 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>What happened to the charges of a payer.</summary>
+/// <summary>The persisted events of a payer's HTTP charges.</summary>
 internal static class ChargeEvents
 {
-    /// <summary>An authorization counts, and its request may be served.</summary>
+    /// <summary>An authorization was accepted, and its request can be served.</summary>
     public sealed record Accepted(ChargeAuthorization Authorization, string Fingerprint, string? IdempotencyKey, DateTimeOffset At)
     {
-        /// <summary>The tool that it pays for; null: not known.</summary>
+        /// <summary>The tool that was paid for, or null if unknown.</summary>
         public string? Tool { get; init; }
     }
 
-    /// <summary>Its request was served.</summary>
+    /// <summary>The request for a payment was served.</summary>
     public sealed record Served(string PaymentId, int Status, string BodyHash) : CallEnded;
 
-    /// <summary>Nothing was served for it, so it is never settled: to its payer it is as if it had not been.</summary>
+    /// <summary>A payment was refunded because its request was not served. The authorization is never settled, so the payer is not charged.</summary>
     public sealed record GivenBack(string PaymentId, string Reason, DateTimeOffset At);
 
-    /// <summary>It is on chain.</summary>
-    /// <param name="PaymentId">The payment.</param>
-    /// <param name="TransactionHash"><c>0x…</c>.</param>
-    /// <param name="FeeWei">What this peer paid for the gas, in wei as decimal digits.</param>
+    /// <summary>A payment was settled on chain.</summary>
+    /// <param name="PaymentId">The payment ID.</param>
+    /// <param name="TransactionHash">The transaction hash, in the form <c>0x…</c>.</param>
+    /// <param name="FeeWei">The gas fee that this peer paid, in wei as a decimal string.</param>
     public sealed record Settled(string PaymentId, string TransactionHash, string FeeWei);
 
-    /// <summary>It cannot be settled as it is: the payer owes it.</summary>
+    /// <summary>The settlement of a payment failed, and the payer owes the amount.</summary>
     public sealed record Failed(string PaymentId, string Reason);
 
-    /// <summary>The payer wants to be served again, so that what it owes is tried again.</summary>
+    /// <summary>A failed settlement is being retried because the payer sent another request.</summary>
     public sealed record Retried(string PaymentId);
 }

@@ -9,20 +9,20 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>Wires charges into a peer.</summary>
+/// <summary>Extension methods that add HTTP charges to a peer.</summary>
 public static class ChargeExtensions
 {
     private static readonly TimeSpan ActivationTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Charges"/> and <see cref="ActorKeys.ChargedPayers"/>, and activates at the start the charges that
-    /// were left open, also when this peer sells nothing any more. Needs <see cref="PeerOptions"/> and <see cref="TimeProvider"/> among
-    /// the services, and <see cref="ActorKeys.Chain"/> in the registry once something is to be settled.
+    /// Registers <see cref="ActorKeys.Charges"/> and <see cref="ActorKeys.ChargedPayers"/>. Unsettled charges are resumed at startup, even if the peer no
+    /// longer sells anything. Requires the <see cref="PeerOptions"/> and <see cref="TimeProvider"/> services. Settlement also requires
+    /// <see cref="ActorKeys.Chain"/> in the registry.
     /// </summary>
     public static AkkaConfigurationBuilder WithCharges(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         builder.WithCharges(options, new ChargeTimes());
 
-    /// <summary>As above, with other times to wait.</summary>
+    /// <summary>Registers the charge actors with custom timeouts.</summary>
     internal static AkkaConfigurationBuilder WithCharges(this AkkaConfigurationBuilder builder, PeerOptions options, ChargeTimes times) =>
         builder
             .WithJournalFormat("hyperspace-charge", SerializerIds.Charge, ChargeJournal.Format)
@@ -43,6 +43,6 @@ public static class ChargeExtensions
             )
             .AddStartup((_, registry) => options.Chains.Count == 0 ? Task.CompletedTask : ActivateAllAsync(registry.Get<ActorKeys.ChargedPayers>()));
 
-    // Waited for, so that a peer that says it is ready has its regions at work.
+    // Startup awaits this task, so the regions are running by the time the peer reports that it is ready.
     private static Task ActivateAllAsync(IActorRef payers) => payers.Ask<ChargedPayers>(new ChargedPayerCommands.ActivateAll(), ActivationTimeout);
 }

@@ -2,31 +2,31 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>The steps of charges at which a test lets the seller's process die; each is hit by one.</summary>
+/// <summary>The fault injection points at which tests crash the seller's process during a charge. A test covers each point.</summary>
 internal static class ChargeFaults
 {
-    /// <summary>An authorization counts, and nothing was run for it.</summary>
+    /// <summary>The fault point after an authorization is accepted and before its tool runs.</summary>
     public const string Accepted = "charge.accepted";
 
-    /// <summary>The tool has run, which is not journalled, and nobody was told.</summary>
+    /// <summary>The fault point after the tool has run and before the result is persisted or returned.</summary>
     public const string Ran = "charge.ran";
 
-    /// <summary>It is journalled that the tool has run.</summary>
+    /// <summary>The fault point after a served request is persisted.</summary>
     public const string Served = "charge.served";
 
-    /// <summary>It is journalled that the tool has failed and that nothing is charged.</summary>
+    /// <summary>The fault point after the refund for a failed tool call is persisted.</summary>
     public const string GivenBack = "charge.given-back";
 
-    /// <summary>It is journalled that the chain has moved the tokens.</summary>
+    /// <summary>The fault point after a successful settlement is persisted.</summary>
     public const string Settled = "charge.settled";
 
-    /// <summary>It is journalled that the chain refuses to move them.</summary>
+    /// <summary>The fault point after a failed settlement is persisted.</summary>
     public const string Failed = "charge.failed";
 
-    /// <summary>It is journalled that the chain is to be asked again, and it was not.</summary>
+    /// <summary>The fault point after a settlement retry is persisted and before the transaction is submitted.</summary>
     public const string Retried = "charge.retried";
 
-    // Right after an event is on disk, before anyone is told of it.
+    // These points are hit right after an event is persisted, before any reply or notification is sent.
     private static readonly Dictionary<Type, string> After = new()
     {
         [typeof(ChargeEvents.Accepted)] = Accepted,
@@ -37,13 +37,13 @@ internal static class ChargeFaults
         [typeof(ChargeEvents.Retried)] = Retried,
     };
 
-    /// <summary>All of them.</summary>
+    /// <summary>All charge fault points.</summary>
     public static IReadOnlyList<string> All { get; } = [Ran, .. After.Values];
 
-    /// <summary>Dies here if the process was told to.</summary>
+    /// <summary>Crashes the process if the specified fault point is armed.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 
-    /// <summary>As above, after the event is on disk.</summary>
+    /// <summary>Crashes the process if the fault point for the specified event is armed. Call this method after the event is persisted.</summary>
     public static void HitAfter(object happened)
     {
         if (FaultPoints.IsArmed && After.TryGetValue(happened.GetType(), out var point))

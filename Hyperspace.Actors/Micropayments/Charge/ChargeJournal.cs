@@ -8,10 +8,10 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>How charges are written into the payments journal (<c>charge_journal.proto</c>).</summary>
+/// <summary>The payments journal serialization (<c>charge_journal.proto</c>) for HTTP charges.</summary>
 internal static class ChargeJournal
 {
-    /// <summary>Events and snapshots of charges and of the list of payers.</summary>
+    /// <summary>The journal format for the events and snapshots of charges and of the payer list.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<ChargeEvents.Accepted, Journal.ChargeAccepted>("charge-accepted:1", ToMessage, ToRecord)
@@ -135,7 +135,7 @@ internal static class ChargeJournal
             Keys = { snapshot.State.Keys.OldestFirst.Select(k => new Journal.ChargeKey { IdempotencyKey = k.Key, PaymentId = k.Value }) },
         };
 
-    // Sums are made again of what they are sums of.
+    // The unsettled and owed totals are recomputed from the payments.
     private static ChargeSnapshot ToRecord(Journal.ChargeSnapshot m)
     {
         var payments = m
@@ -177,5 +177,5 @@ internal static class ChargeJournal
     private static string Text(ByteString bytes) => Hex.Of(bytes.Span);
 }
 
-/// <summary>The charges of a payer as they are written into a snapshot.</summary>
+/// <summary>A snapshot of one payer's charges.</summary>
 internal sealed record ChargeSnapshot(ChargeState State);

@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// The transaction that settles an authorization: EIP-3009's <c>transferWithAuthorization</c>, which anyone may send and which pays the
-/// payee only.
+/// Builds the EIP-3009 <c>transferWithAuthorization</c> transaction that settles an authorization. Any account can send the transaction, but it can pay only
+/// the payee.
 /// </summary>
 internal static class ChargeSettlement
 {
-    /// <summary>The intent to have it on chain.</summary>
+    /// <summary>Creates the transaction intent that settles a payment on chain.</summary>
     public static ChainCommands.Submit Of(ChargePayment payment)
     {
         var a = payment.Authorization;

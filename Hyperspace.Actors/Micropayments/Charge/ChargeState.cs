@@ -7,27 +7,27 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>How far a payment has come on its chain.</summary>
+/// <summary>The on-chain settlement status of a payment.</summary>
 internal enum SettlementStatus
 {
-    /// <summary>Not there, and it may still come there.</summary>
+    /// <summary>The payment is not settled yet.</summary>
     Open,
 
-    /// <summary>There.</summary>
+    /// <summary>The payment is settled on chain.</summary>
     Settled,
 
-    /// <summary>Its transaction failed.</summary>
+    /// <summary>The settlement transaction failed.</summary>
     Failed,
 
-    /// <summary>It never comes there: the tool that it paid for failed, or never ran.</summary>
+    /// <summary>The payment will never be settled, because its tool failed or never ran.</summary>
     GivenBack,
 }
 
-/// <summary>An accepted authorization.</summary>
-/// <param name="Authorization">What was signed.</param>
-/// <param name="Fingerprint">The request that it paid.</param>
-/// <param name="IdempotencyKey">The client's name for the request.</param>
-/// <param name="AcceptedAt">When.</param>
+/// <summary>An accepted payment authorization and its progress.</summary>
+/// <param name="Authorization">The signed authorization.</param>
+/// <param name="Fingerprint">The fingerprint of the request that was paid for.</param>
+/// <param name="IdempotencyKey">The client's idempotency key for the request, if any.</param>
+/// <param name="AcceptedAt">The time at which the authorization was accepted.</param>
 internal sealed record ChargePayment(ChargeAuthorization Authorization, string Fingerprint, string? IdempotencyKey, DateTimeOffset AcceptedAt)
 {
     public bool IsServed { get; init; }
@@ -38,70 +38,72 @@ internal sealed record ChargePayment(ChargeAuthorization Authorization, string F
 
     public SettlementStatus Settlement { get; init; }
 
-    /// <summary>Settlements that failed so far; each has an intent of its own.</summary>
+    /// <summary>The number of failed settlement attempts so far. Each attempt uses a separate intent.</summary>
     public int Attempt { get; init; }
 
     public ulong Micro => Authorization.Value.MicroUnits;
 
-    /// <summary>Names the intent to settle it.</summary>
+    /// <summary>The ID of the transaction intent for the current settlement attempt.</summary>
     public string IntentId => $"charge-{Authorization.ChainId}-{Authorization.Nonce}" + (Attempt > 0 ? $"-{Attempt}" : "");
 }
 
-/// <summary>What follows from a command: the event to journal first, if any, and the reply.</summary>
+/// <summary>The result of a charge command: an optional event to persist, and the reply to send afterward.</summary>
 internal readonly record struct ChargeDecision(object? Event, object Reply);
 
 /// <summary>
-/// The charges of one payer in one currency: an authorization counts once, is settled when its request was served, and what is not
-/// on chain yet stays within the cap and within what the payer holds. Immutable and pure.
+/// The state of one payer's charges in one currency. Each authorization is accepted once and is settled after its request is served. The unsettled total stays
+/// within both the configured cap and the payer's token balance. This type is immutable and does no I/O.
 /// </summary>
 internal sealed record ChargeState(PayerKey PayerKey)
 {
-    /// <summary>Authorizations that are remembered at most.</summary>
+    /// <summary>The maximum number of tracked authorizations.</summary>
     public const int MaxPayments = 100_000;
 
-    // How often payments that can be used no more are looked for.
+    // Expired payments are pruned once per this many payments.
     private const int ForgetEvery = 256;
 
-    /// <summary>Longest idempotency key, in characters.</summary>
+    /// <summary>The maximum length of an idempotency key, in characters.</summary>
     public const int MaxIdempotencyKey = 255;
 
-    /// <summary>How far clocks of payee and chain may be apart.</summary>
+    /// <summary>The tolerated clock skew between the payee and the chain.</summary>
     public static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long from now an authorization may begin: its payer's clock may be ahead, and it is settled when it has begun.</summary>
+    /// <summary>
+    /// The maximum time until an authorization becomes valid. This allows for a payer's clock that is ahead. Settlement waits until the authorization is valid.
+    /// </summary>
     public static readonly TimeSpan MaxAhead = TimeSpan.FromMinutes(5);
 
     public ImmutableDictionary<string, ChargePayment> Payments { get; init; } = ImmutableDictionary.Create<string, ChargePayment>(StringComparer.Ordinal);
 
-    /// <summary>Payments by the idempotency key of their request.</summary>
+    /// <summary>The payment IDs, keyed by the idempotency key of their request.</summary>
     public RecentRequests<string> Keys { get; init; } = new();
 
-    /// <summary>The ids of payments that are still open: few among all that are remembered.</summary>
+    /// <summary>The IDs of the unsettled payments, which are a small subset of all tracked payments.</summary>
     public ImmutableHashSet<string> Open { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>What those come to.</summary>
+    /// <summary>The total of the unsettled payments, in micro-units.</summary>
     public ulong UnsettledMicro { get; init; }
 
-    /// <summary>The same by chain and token, without those that have none.</summary>
+    /// <summary>The unsettled totals by chain and token. Zero totals are omitted.</summary>
     public ImmutableDictionary<(ulong ChainId, string Token), ulong> UnsettledOn { get; init; } = ImmutableDictionary<(ulong, string), ulong>.Empty;
 
     public ulong SettledMicro { get; init; }
 
     public ulong OwedMicro { get; init; }
 
-    /// <summary>Payments whose service has begun in this process; not journalled, so that a crash lets the payer ask again.</summary>
+    /// <summary>The payments whose requests are being served by this process. The set is not persisted, so the payer can retry after a crash.</summary>
     public ImmutableHashSet<string> InService { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>Payments that were handed to their chain in this process: what was signed can be read by anybody from then on.</summary>
+    /// <summary>The payments that this process has submitted to the chain. A submitted authorization is publicly readable.</summary>
     public ImmutableHashSet<string> Shown { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>What calls that were served have cost.</summary>
+    /// <summary>The total cost of served calls, in micro-units.</summary>
     public ulong ServedMicro { get; init; }
 
-    /// <summary>What calls that failed would have cost.</summary>
+    /// <summary>The total refunded for failed calls, in micro-units.</summary>
     public ulong GivenBackMicro { get; init; }
 
-    /// <summary>When the last ones of these were given back that served calls do not cover: Unix milliseconds.</summary>
+    /// <summary>The times of the most recent refunds that were not covered by served calls, in Unix milliseconds.</summary>
     public ImmutableList<long> Uncovered { get; init; } = [];
 
     private Currency Currency => Currency.Parse(PayerKey.Value[(PayerKey.Value.IndexOf(':', StringComparison.Ordinal) + 1)..]);
@@ -113,10 +115,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             if (named.Fingerprint != accept.Fingerprint)
             {
-                return Refuse(ErrorCodes.Conflict, "This Idempotency-Key was used for another request; choose a new one. Nothing was charged.");
+                return Refuse(ErrorCodes.Conflict, "This Idempotency-Key was already used for a different request. Nothing was charged. Use a new key.");
             }
 
-            // What was given back may be paid anew, under the same key.
+            // A refunded request can be paid again with the same idempotency key.
             if (named.Settlement != SettlementStatus.GivenBack || paidBy == authorization.PaymentId)
             {
                 return new ChargeDecision(null, Known(named));
@@ -128,13 +130,13 @@ internal sealed record ChargeState(PayerKey PayerKey)
             return known.Fingerprint != accept.Fingerprint
                     ? Refuse(
                         ErrorCodes.Conflict,
-                        "This credential paid for another request. It was not charged again; answer a new challenge to pay for this one."
+                        "This credential already paid for a different request and was not charged again. Use a new challenge to pay for this request."
                     )
                 : !accept.IsSecret && (Shown.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed)
                     ? Refuse(
                         ErrorCodes.AlreadyServed,
-                        "This request was paid and served, and its payment is on chain, where anybody can read it: only its Idempotency-Key gets "
-                            + "the answer again. It was not charged again."
+                        "This request was already paid and served, and was not charged again. "
+                            + "The credential is now public on chain, so the response can be retrieved only with the original Idempotency-Key."
                     )
                 : new ChargeDecision(null, Known(known));
         }
@@ -142,19 +144,20 @@ internal sealed record ChargeState(PayerKey PayerKey)
         var micro = authorization.Value.MicroUnits;
         if (authorization.PayerKey != PayerKey || micro is 0 or > Amount.MaxMicroUnits)
         {
-            return Refuse(ErrorCodes.InvalidAmount, "The authorization is of another payer, or its amount cannot be counted.");
+            return Refuse(ErrorCodes.InvalidAmount, "The authorization belongs to a different payer, or its amount is out of range.");
         }
 
         if (authorization.ValidBefore <= (ulong)now.ToUnixTimeSeconds())
         {
-            return Refuse(ErrorCodes.InvalidAmount, "The authorization has ended; answer a new challenge.");
+            return Refuse(ErrorCodes.InvalidAmount, "The authorization has expired. Pay again using a new challenge.");
         }
 
         if (OwedMicro > 0)
         {
             return Refuse(
                 ErrorCodes.PayerOwes,
-                $"{Micro(OwedMicro)} that this address signed for could not be settled. Fund the address; it is served again once that is settled."
+                $"Earlier payments of {Micro(OwedMicro)} from this address could not be settled. Fund the address. "
+                    + $"Requests will be served again after the amount is settled."
             );
         }
 
@@ -162,17 +165,17 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"{Payments.Count} authorizations of this address are remembered, as many as can be; try again when some have run out."
+                $"This address has reached the limit of {Payments.Count} tracked authorizations. Try again when some have expired."
             );
         }
 
-        // Every term is at most 2^53, so no sum can wrap. One call may cost more than the cap: its price is the seller's own.
+        // Every amount is at most 2^53, so the sums cannot overflow. A single call can exceed the cap, because the seller set its price.
         if (UnsettledMicro > 0 && micro + UnsettledMicro > options.MaxUnsettledMicro)
         {
             return Refuse(
                 ErrorCodes.RateLimited,
-                $"This address has {Micro(UnsettledMicro)} that is not settled on chain yet, and may have {Micro(options.MaxUnsettledMicro)}. "
-                    + "It is being settled; try again in a minute. Nothing was charged."
+                $"This payment would exceed the {Micro(options.MaxUnsettledMicro)} limit on unsettled payments, because {Micro(UnsettledMicro)} from "
+                    + $"this address is still being settled. Nothing was charged. Try again in a minute."
             );
         }
 
@@ -181,8 +184,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             return Refuse(
                 ErrorCodes.PaymentInsufficient,
-                $"The address holds {accept.Funds} on chain {authorization.ChainId}, of which {Micro(open)} is promised already; fund it "
-                    + "first. Nothing was charged."
+                $"Insufficient funds: the address holds {accept.Funds} on chain {authorization.ChainId}, of which {Micro(open)} is committed to "
+                    + $"unsettled payments. Nothing was charged. Fund the address first."
             );
         }
 
@@ -204,7 +207,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
         return new ChargeDecision(happened, Apply(happened).View());
     }
 
-    /// <summary>The tool failed: nothing is charged within the limits that hold over channels, too.</summary>
+    /// <summary>Decides whether to refund a failed tool call. The refund limits are the same as for payment channels.</summary>
     public ChargeDecision Decide(ChargeCommands.Failed failed, DateTimeOffset now)
     {
         if (
@@ -229,14 +232,14 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>
-    /// The payer was told that nothing is charged, as this actor had not answered in time, but had it charged: true while its chain was not
-    /// given the payment.
+    /// Returns whether a recorded charge can be reversed, which is possible only until the payment is submitted to the chain. A reversal is needed if this
+    /// actor timed out and the payer received a response that nothing was charged.
     /// </summary>
     private bool MayTakeBack(ChargeCommands.Failed failed) => failed.PayerWasNotified && !Shown.Contains(failed.PaymentId);
 
     private bool Covers(ulong micro) => GivenBackMicro + micro <= ServedMicro;
 
-    /// <summary>The event of a settlement's end; null while it has none, or had it before.</summary>
+    /// <summary>Returns the event for a settlement's outcome, or null if the settlement is pending or its outcome was already recorded.</summary>
     public object? Decide(string paymentId, Contracts.Chain.ChainIntentView intent)
     {
         if (!Payments.TryGetValue(paymentId, out var payment) || payment.Settlement != SettlementStatus.Open || intent.IntentId != payment.IntentId)
@@ -255,12 +258,15 @@ internal sealed record ChargeState(PayerKey PayerKey)
         };
     }
 
-    /// <summary>The payer that owes something asks again: what is still valid is tried again.</summary>
+    /// <summary>
+    /// Returns a retry event for each failed settlement whose authorization is still valid. Called when a payer with a debt sends another request.
+    /// </summary>
     public IReadOnlyList<ChargeEvents.Retried> Retry(DateTimeOffset now) =>
         [.. Payments.Where(p => p.Value.Settlement == SettlementStatus.Failed && Left(p.Value, now) > ClockSkew).Select(p => new ChargeEvents.Retried(p.Key))];
 
     /// <summary>
-    /// What is to be settled now: everything once it comes to the threshold, and what is old enough or about to run out.
+    /// Returns the payments to settle now. All served payments are due if their total reaches the threshold. Otherwise, only payments that are old enough or
+    /// about to expire are due.
     /// </summary>
     public IReadOnlyList<ChargePayment> Due(PayOptions options, DateTimeOffset now)
     {
@@ -269,8 +275,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>
-    /// Of <see cref="Due"/>, at least what these events have made due; what time makes due may be missing. A sale below the threshold costs no look at all
-    /// other payments.
+    /// Returns the subset of <see cref="Due"/> that the specified events made due. Payments that became due only through elapsed time may be omitted. This
+    /// avoids scanning all payments after a sale below the threshold.
     /// </summary>
     public IReadOnlyList<ChargePayment> DueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now) =>
         UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served))
@@ -284,10 +290,10 @@ internal sealed record ChargeState(PayerKey PayerKey)
                     .Where(p => CanSettle(p, now) && IsDue(p, options, now)),
             ];
 
-    /// <summary>What can be settled: what was served, and whose authorization has begun.</summary>
+    /// <summary>Returns the payments that can be settled: those that were served and whose authorization is already valid.</summary>
     public IEnumerable<ChargePayment> Served(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
 
-    /// <summary>What nobody was served for, as this peer ended before, and nobody asked for since.</summary>
+    /// <summary>Returns refund events for due payments that were never served because this peer stopped, and that the payer has not retried.</summary>
     public IReadOnlyList<ChargeEvents.GivenBack> Abandoned(PayOptions options, DateTimeOffset now) =>
         [
             .. Open.Where(id => Payments[id] is { IsServed: false } payment && !InService.Contains(id) && IsDue(payment, options, now))
@@ -343,13 +349,13 @@ internal sealed record ChargeState(PayerKey PayerKey)
                     OwedMicro = OwedMicro - Payments[e.PaymentId].Micro,
                 };
             default:
-                throw new ArgumentException($"{happened.GetType().Name} cannot happen to charges.", nameof(happened));
+                throw new ArgumentException($"Unexpected event {happened.GetType().Name} for charges.", nameof(happened));
         }
     }
 
     public ChargeView View() => new(PayerKey, Payments.Count, Micro(UnsettledMicro), Micro(SettledMicro), Micro(OwedMicro));
 
-    /// <summary>Drops, now and then, what is settled or given back and can be used no more, as its time is over.</summary>
+    /// <summary>Periodically removes settled and refunded payments whose authorizations have expired.</summary>
     private ChargeState Forget(DateTimeOffset now)
     {
         if (Payments.Count % ForgetEvery != 0 && Payments.Count < MaxPayments)
@@ -399,7 +405,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
     private static bool IsDue(ChargePayment payment, PayOptions options, DateTimeOffset now) =>
         now - payment.AcceptedAt >= options.SettleAfter || Left(payment, now) <= options.MinValidity + ClockSkew;
 
-    // An authorization may be good for ever.
+    // Clamp the result, because an authorization can be valid indefinitely.
     private static TimeSpan Left(ChargePayment payment, DateTimeOffset now) =>
         TimeSpan.FromSeconds(Math.Min((long)payment.Authorization.ValidBefore - now.ToUnixTimeSeconds(), int.MaxValue));
 

@@ -1,14 +1,14 @@
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>How often charges are looked at, and how long they wait for their chain.</summary>
+/// <summary>The polling interval and timeouts for settling charges.</summary>
 internal sealed record ChargeTimes
 {
-    /// <summary>Between two looks at what is due.</summary>
+    /// <summary>The interval between checks for due payments.</summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>For a transaction to be journalled.</summary>
+    /// <summary>The timeout for persisting a submitted transaction.</summary>
     public TimeSpan Submit { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>For a transaction to be final, before it is asked for again.</summary>
+    /// <summary>The time to wait for a transaction to become final before polling again.</summary>
     public TimeSpan Await { get; init; } = TimeSpan.FromSeconds(30);
 }

@@ -10,42 +10,43 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>What is for sale at a URL.</summary>
-/// <param name="Path">Path and query below the public address, which credentials are bound to.</param>
-/// <param name="Price">What a request costs.</param>
-/// <param name="Description">For people.</param>
-/// <param name="Digest">Digest of the request's body (RFC 9530), which MPP credentials are bound to; null when it has none.</param>
+/// <summary>An HTTP resource that is charged per request.</summary>
+/// <param name="Path">The path and query, relative to the public address. Credentials are bound to this value.</param>
+/// <param name="Price">The price of one request.</param>
+/// <param name="Description">A human-readable description of the resource.</param>
+/// <param name="Digest">The RFC 9530 digest of the request body, to which MPP credentials are bound, or null if there is no body.</param>
 internal sealed record ChargeRoute(string Path, Amount Price, string Description, string? Digest);
 
-/// <summary>How a payment travels.</summary>
+/// <summary>The protocol that carries an HTTP payment.</summary>
 internal enum PaymentWire
 {
-    /// <summary><c>Authorization: Payment</c>.</summary>
+    /// <summary>MPP, using the <c>Authorization: Payment</c> header.</summary>
     Mpp,
 
-    /// <summary>x402 version 2: <c>PAYMENT-SIGNATURE</c>.</summary>
+    /// <summary>x402 version 2, using the <c>PAYMENT-SIGNATURE</c> header.</summary>
     X402,
 
-    /// <summary>x402 version 1: <c>X-PAYMENT</c>.</summary>
+    /// <summary>x402 version 1, using the <c>X-PAYMENT</c> header.</summary>
     X402Version1,
 }
 
-/// <summary>A credential that its payer signed for a route and its price.</summary>
-/// <param name="Authorization">What was signed.</param>
-/// <param name="Wire">How it came.</param>
+/// <summary>A verified credential that a payer signed for a route and its price.</summary>
+/// <param name="Authorization">The signed authorization.</param>
+/// <param name="Wire">The protocol that carried the credential.</param>
 internal sealed record VerifiedCharge(ChargeAuthorization Authorization, PaymentWire Wire)
 {
-    /// <summary>Why it comes too late to count, if it has not counted before; null when it does not.</summary>
+    /// <summary>
+    /// The problem to report if the credential is too close to expiry and was not accepted earlier, or null if the credential is still fresh.
+    /// </summary>
     public PaymentProblem? TooLate { get; init; }
 }
 
-/// <summary>What a 402 response carries: the values of <c>WWW-Authenticate</c>, and what x402 wants in a header or in the body.</summary>
+/// <summary>The contents of a 402 response: the MPP <c>WWW-Authenticate</c> values, and the x402 requirements for a header or the body.</summary>
 internal sealed record ChargeChallenge(IReadOnlyList<string> Mpp, X402PaymentRequired X402);
 
 /// <summary>
-/// Asks for payment and checks what comes back, by MPP <c>evm/charge</c> and x402 <c>exact</c> alike. Keeps nothing: challenges
-/// are known again by their id, and whether an authorization was used before is for <see cref="ChargeState"/> to say. Verifying
-/// asks no one. Safe for concurrent use.
+/// Issues payment challenges and verifies credentials for MPP <c>evm/charge</c> and x402 <c>exact</c>. Challenges are authenticated by their ID, and
+/// <see cref="ChargeState"/> detects reused authorizations. This type is stateless and thread-safe, and needs no network access.
 /// </summary>
 internal sealed class ChargeVerifier(
     PayOptions options,
@@ -64,13 +65,13 @@ internal sealed class ChargeVerifier(
         chain => (chain, new TokenDomain(chain.Token.Name, chain.Token.Version, chain.ChainId, chain.Token.Address.Span))
     );
 
-    /// <summary>What clients see as the realm.</summary>
+    /// <summary>The realm that is sent to clients in challenges.</summary>
     public string Realm => _url.Authority;
 
-    /// <summary>True when a chain's token has the currency.</summary>
+    /// <summary>Returns whether any configured chain has a token in the specified currency.</summary>
     public bool Takes(Currency currency) => ChainsFor(currency).Any();
 
-    /// <summary>Fresh challenges for a route, one for each chain; no two are alike.</summary>
+    /// <summary>Creates a new, unique challenge for a route on each supported chain.</summary>
     public ChargeChallenge Ask(ChargeRoute route, string error)
     {
         var expires = MppReceipt.Rfc3339(time.GetUtcNow() + options.ChallengeLifetime);
@@ -96,14 +97,14 @@ internal sealed class ChargeVerifier(
         );
     }
 
-    /// <summary>Checks an MPP credential (<c>Authorization: Payment …</c>) for a route.</summary>
+    /// <summary>Verifies an MPP credential (<c>Authorization: Payment …</c>) for a route.</summary>
     public (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyMpp(string header, ChargeRoute route)
     {
         if (MppCredential.Read(header) is not { } credential)
         {
             return Not(
                 PaymentProblem.Malformed(
-                    "The credential is not base64url of {challenge, payload}; echo the challenge's parameters as strings, just as they came."
+                    "Invalid credential: expected base64url-encoded {challenge, payload}. Echo the challenge's parameters unchanged, as strings."
                 )
             );
         }
@@ -111,22 +112,22 @@ internal sealed class ChargeVerifier(
         var challenge = credential.Challenge;
         if (challenge.Method != EvmCharge.Method || challenge.Intent != EvmCharge.Intent)
         {
-            return Not(PaymentProblem.Unsupported("This resource is paid by evm/charge."));
+            return Not(PaymentProblem.Unsupported("This resource requires payment with evm/charge."));
         }
 
         if (!key.IsOwn(challenge))
         {
-            return Not(PaymentProblem.InvalidChallenge("This peer did not issue the challenge; answer the one of this response, unchanged."));
+            return Not(PaymentProblem.InvalidChallenge("The challenge was not issued by this peer. Use the challenge in this response, unchanged."));
         }
 
-        // The id holds, so the members below are those that were issued.
+        // A valid ID proves that the parameters below are unchanged since the challenge was issued.
         if (
             JsonObjectMembers.Of(CanonicalJson.FromBase64Url(challenge.Opaque ?? "") ?? [], "resource") != route.Path
             || challenge.Digest != route.Digest
             || challenge.Realm != Realm
         )
         {
-            return Not(PaymentProblem.InvalidChallenge("The challenge was issued for another request; answer the one of this response."));
+            return Not(PaymentProblem.InvalidChallenge("The challenge was issued for a different request. Use the challenge in this response."));
         }
 
         var request = CanonicalJson.FromBase64Url(challenge.Request);
@@ -138,27 +139,27 @@ internal sealed class ChargeVerifier(
             || challenge.Request != RequestOf(on.Chain, route.Price.MicroUnits)
         )
         {
-            return Not(PaymentProblem.InvalidChallenge("The price or the way to pay has changed since the challenge; answer the one of this response."));
+            return Not(PaymentProblem.InvalidChallenge("The price or payment method has changed since the challenge was issued. Use the challenge in this response."));
         }
 
         if (EvmCharge.ReadPayload(credential.Payload) is not { } transfer)
         {
             return Not(
                 PaymentProblem.Malformed(
-                    "The payload is no authorization: type, from, to, value, validAfter, validBefore, nonce and a signature of 65 bytes, "
-                        + "integers as plain decimal digits."
+                    "Invalid authorization payload: expected type, from, to, value, validAfter, validBefore, nonce and a 65-byte signature, with "
+                        + "integers as decimal strings."
                 )
             );
         }
 
         if (credential.Source is { } source && !source.Equals(EvmText.Source(chainId, transfer.Authorization.From.Span), StringComparison.OrdinalIgnoreCase))
         {
-            return Not(PaymentProblem.NotVerified("The source is another address than the one that signs."));
+            return Not(PaymentProblem.NotVerified("The credential's source does not match the signing address."));
         }
 
         if (!EvmCharge.Answers(transfer.Authorization.Nonce.Span, challenge))
         {
-            return Not(PaymentProblem.NotVerified("The nonce is not keccak256 of the challenge's id and realm."));
+            return Not(PaymentProblem.NotVerified("The nonce is not the keccak256 hash of the challenge's id and realm."));
         }
 
         var (charge, problem) = Verify(transfer, on, route, PaymentWire.Mpp);
@@ -168,59 +169,59 @@ internal sealed class ChargeVerifier(
                 DateTimeOffset.TryParse(challenge.Expires, CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var expires)
                 && time.GetUtcNow() <= expires + ChargeState.ClockSkew
             )
-            ? (charge with { TooLate = PaymentProblem.Expired("The challenge has expired; answer the one of this response.") }, null)
+            ? (charge with { TooLate = PaymentProblem.Expired("The challenge has expired. Use the challenge in this response.") }, null)
             : (charge, problem);
     }
 
-    /// <summary>Checks an x402 payment (<c>PAYMENT-SIGNATURE</c>) for a route.</summary>
+    /// <summary>Verifies an x402 payment (<c>PAYMENT-SIGNATURE</c>) for a route.</summary>
     public (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyX402(string header, ChargeRoute route)
     {
         if (X402Payment.Read(header) is not { } payment)
         {
             return Not(
                 PaymentProblem.Malformed(
-                    "The payment is not base64 of {x402Version: 2, resource, accepted, payload}, or its authorization is not in strict form: "
-                        + "integers as plain decimal digits, a signature of 65 bytes."
+                    "Invalid payment: expected base64-encoded {x402Version: 2, resource, accepted, payload}. "
+                        + "The authorization must have integers as decimal strings and a 65-byte signature."
                 )
             );
         }
 
-        // A payment that names no resource is of the first one that it comes with.
+        // A payment without a resource is bound to the first request that it is sent with.
         if (payment.Url is { } url && url != UrlOf(route))
         {
-            return Not(PaymentProblem.InvalidChallenge("The payment is for another resource; pay for the one of this response."));
+            return Not(PaymentProblem.InvalidChallenge("The payment is for a different resource. Pay for the resource in this response."));
         }
 
         return
             !_chains.TryGetValue(payment.Accepted.ChainId, out var on)
             || on.Chain.Token.Currency != route.Price.Currency.Code
             || !payment.Accepted.Equals(RequirementsOf(on.Chain, route.Price.MicroUnits))
-            ? Not(PaymentProblem.InvalidChallenge("What was accepted is not among the ways to pay; choose one of this response."))
+            ? Not(PaymentProblem.InvalidChallenge("The 'accepted' requirements do not match any offered payment option. Choose an option from this response."))
             : Verify(payment.Transfer, on, route, PaymentWire.X402);
     }
 
-    /// <summary>Checks a payment of x402's version 1 (<c>X-PAYMENT</c>) for a route.</summary>
+    /// <summary>Verifies an x402 version 1 payment (<c>X-PAYMENT</c>) for a route.</summary>
     public (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyX402Version1(string header, ChargeRoute route)
     {
         if (X402Version1.Read(header) is not var (network, transfer))
         {
             return Not(
                 PaymentProblem.Malformed(
-                    "The payment is not base64 of {x402Version: 1, scheme: \"exact\", network, payload}, or its authorization is not in strict "
-                        + "form: integers as plain decimal digits, a signature of 65 bytes."
+                    "Invalid payment: expected base64-encoded {x402Version: 1, scheme: \"exact\", network, payload}. "
+                        + "The authorization must have integers as decimal strings and a 65-byte signature."
                 )
             );
         }
 
         var on = _chains.Values.FirstOrDefault(c => X402Version1.NetworkOf(c.Chain.ChainId) == network && c.Chain.Token.Currency == route.Price.Currency.Code);
         return on.Chain is null
-            ? Not(PaymentProblem.InvalidChallenge("The network is not among the ways to pay; choose one of this response."))
+            ? Not(PaymentProblem.InvalidChallenge("The network is not one of the offered payment options. Choose an option from this response."))
             : Verify(transfer, on, route, PaymentWire.X402Version1);
     }
 
     /// <summary>
-    /// Whether the authorization pays the price here and is signed by whom it names. When it ends is the payer's affair as long as there is
-    /// time to settle it, and one that begins in a moment is settled then.
+    /// Verifies that an authorization pays the exact price to this peer and is signed by its sender. Any expiry is accepted if it leaves enough time for
+    /// settlement. An authorization that becomes valid shortly is accepted and settled later.
     /// </summary>
     private (VerifiedCharge? Charge, PaymentProblem? Problem) Verify(
         SignedTransfer transfer,
@@ -237,20 +238,20 @@ internal sealed class ChargeVerifier(
         return authorization switch
         {
             _ when !authorization.To.Span.SequenceEqual(payTo.Span) => Not(
-                PaymentProblem.NotVerified("The authorization pays another address than the one asked for.")
+                PaymentProblem.NotVerified("The authorization's recipient does not match the requested address.")
             ),
             _ when authorization.Value != route.Price.MicroUnits => Not(
                 PaymentProblem.Insufficient(
-                    $"The authorization is over {authorization.Value} token units; the price is {route.Price.MicroUnits}, neither less nor more."
+                    $"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}."
                 )
             ),
             _ when authorization.ValidAfter > latest => Not(
-                PaymentProblem.NotVerified($"The authorization begins more than {ChargeState.MaxAhead.TotalMinutes:0} minutes from now; check the clock.")
+                PaymentProblem.NotVerified($"The authorization becomes valid more than {ChargeState.MaxAhead.TotalMinutes:0} minutes from now. Check the client's clock.")
             ),
             _ when !authorization.IsSigned(on.Domain, transfer.Signature.Span) => Not(
                 PaymentProblem.NotVerified(
-                    $"The signature is not the payer's over this authorization, in the token's domain ({chain.Token.Name}, version "
-                        + $"{chain.Token.Version}, chain {chain.ChainId}); 65 bytes, low s, v 27 or 28."
+                    $"Invalid signature: the payer must sign this authorization in the token's EIP-712 domain ({chain.Token.Name}, version "
+                        + $"{chain.Token.Version}, chain {chain.ChainId}). The signature must be 65 bytes with a low s value, and v must be 27 or 28."
                 )
             ),
             _ => (
@@ -273,8 +274,8 @@ internal sealed class ChargeVerifier(
                         authorization.ValidBefore >= least
                             ? null
                             : PaymentProblem.Expired(
-                                $"The authorization has to be valid for {options.MinValidity.TotalSeconds:0} seconds more, so that it can be "
-                                    + "settled; answer a fresh challenge."
+                                $"The authorization must remain valid for at least {options.MinValidity.TotalSeconds:0} seconds so that it can be "
+                                    + $"settled. Pay again using a new challenge."
                             ),
                 },
                 null

@@ -6,23 +6,23 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>What happened to the list of payers.</summary>
+/// <summary>The persisted events of the list of payers with unsettled charges.</summary>
 internal static class ChargedPayerEvents
 {
-    /// <summary>A payer was put on the list: it may have payments that are not settled yet.</summary>
+    /// <summary>A payer was added to the list because it may have unsettled payments.</summary>
     public sealed record Listed(PayerKey PayerKey);
 
-    /// <summary>A payer was taken off the list: all its payments are settled.</summary>
+    /// <summary>A payer was removed from the list because it has no unsettled payments.</summary>
     public sealed record Removed(PayerKey PayerKey);
 }
 
 /// <summary>
-/// Which payers have charges open (one entity of a region of its own), so that a peer that starts again settles what is due
-/// though nobody asks for it.
+/// Tracks the payers that have unsettled charges, so that a restarted peer settles them without waiting for a request. The actor is the only entity in its
+/// shard region.
 /// </summary>
 internal sealed class ChargedPayersActor : JournaledActor
 {
-    /// <summary>The one entity's id.</summary>
+    /// <summary>The entity ID of the single payer list.</summary>
     public const string EntityId = "payers";
 
     private readonly HashSet<PayerKey> _payers = [];

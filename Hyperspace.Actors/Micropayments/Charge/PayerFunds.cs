@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// What payers hold of a chain's token, as it was read not long ago: a signature over money that is not there is worth
-/// nothing, and addresses cost nothing. Safe for concurrent use.
+/// Caches the on-chain token balances of payers. Balances must be checked because addresses are free to create and an unfunded authorization is worthless. This
+/// type is thread-safe.
 /// </summary>
 internal sealed class PayerFunds(IChains chains, TimeProvider time)
 {
@@ -16,11 +16,11 @@ internal sealed class PayerFunds(IChains chains, TimeProvider time)
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
     private readonly ConcurrentDictionary<(ulong ChainId, string Payer), (Task<ulong> Micro, DateTimeOffset At)> _read = new();
 
-    /// <summary>What the address holds, in micro-units, at most half a minute ago.</summary>
-    /// <param name="chainId">A configured chain.</param>
-    /// <param name="currency">Its token's.</param>
-    /// <param name="payer"><c>0x…</c>.</param>
-    /// <exception cref="IOException">The chain cannot be asked.</exception>
+    /// <summary>Returns an address's token balance. The value is at most 30 seconds old.</summary>
+    /// <param name="chainId">The ID of a configured chain.</param>
+    /// <param name="currency">The currency of the chain's token.</param>
+    /// <param name="payer">The payer's address, in the form <c>0x…</c>.</param>
+    /// <exception cref="IOException">The chain cannot be queried.</exception>
     public async Task<Amount> OfAsync(ulong chainId, Currency currency, string payer)
     {
         var now = time.GetUtcNow();
@@ -41,7 +41,7 @@ internal sealed class PayerFunds(IChains chains, TimeProvider time)
 
     private async Task<ulong> ReadAsync(ulong chainId, string payer)
     {
-        var reader = chains.Find(chainId) ?? throw new IOException($"Chain {chainId} is not set up.");
+        var reader = chains.Find(chainId) ?? throw new IOException($"Chain {chainId} is not configured.");
         using var timeout = new CancellationTokenSource(ReadTimeout, time);
         try
         {
@@ -50,7 +50,7 @@ internal sealed class PayerFunds(IChains chains, TimeProvider time)
         }
         catch (OperationCanceledException e)
         {
-            throw new IOException($"Chain {chainId} did not answer in time.", e);
+            throw new IOException($"The request to chain {chainId} timed out.", e);
         }
     }
 }

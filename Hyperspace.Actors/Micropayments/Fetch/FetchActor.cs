@@ -11,29 +11,28 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>How long fetches wait for what.</summary>
+/// <summary>The polling interval and timeouts for paid fetches.</summary>
 internal sealed record FetchTimes
 {
-    /// <summary>Between two looks at the chain for what is open.</summary>
+    /// <summary>The interval between on-chain checks of unresolved authorizations.</summary>
     public TimeSpan SweepEvery { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// After an authorization has ended until the chain's word that it was not used is taken: for clocks that differ, and for
-    /// blocks that are replaced.
+    /// The time to wait after an authorization expires before treating it as unused. The delay allows for clock skew and chain reorganizations.
     /// </summary>
     public TimeSpan AfterEnd { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>For the chain's answers of one look.</summary>
+    /// <summary>The timeout for all chain queries in one check.</summary>
     public TimeSpan ChainTimeout { get; init; } = TimeSpan.FromSeconds(20);
 }
 
 /// <summary>
-/// Fetches that may be paid for (one entity). Journals what <see cref="FetchState"/> accepts, runs one <see cref="FetchCall"/> per
-/// idempotency key at a time, and asks the chain or Stripe what became of authorizations of which the server does not tell.
+/// Coordinates HTTP fetches that may require payment, as a single entity. The actor persists the events that <see cref="FetchState"/> accepts and runs at most
+/// one <see cref="FetchCall"/> per idempotency key. If a server does not report an authorization's outcome, the actor queries the chain or Stripe.
 /// </summary>
 internal sealed class FetchActor : JournaledActor, IWithTimers
 {
-    /// <summary>The one entity's id.</summary>
+    /// <summary>The entity ID of the single fetch actor.</summary>
     public const string EntityId = "fetches";
 
     private const int MaxRunning = 256;
@@ -77,7 +76,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             replyTo.Tell(
                 new Refusal(
                     ErrorCodes.PaymentPending,
-                    "The fetch goes on, but its answer is lost to this call. Call again with the same idempotency key: what was paid is not paid twice."
+                    "The fetch is still running, but its response cannot be returned to this call. "
+                        + "Retry with the same idempotency key, which will not pay twice."
                 )
             );
         }
@@ -99,7 +99,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
         else if (_running.Count >= MaxRunning)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"{MaxRunning} fetches run already. Try again when some have ended."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many fetches are running (maximum {MaxRunning}). Try again later."));
         }
         else
         {
@@ -114,8 +114,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                     Sender.Tell(
                         new Refusal(
                             ErrorCodes.PaymentPending,
-                            $"This was answered with a payment of {signed} before, of which nobody knows what became, and you allow "
-                                + $"{command.MaxPrice} now. Allow {signed} to send the same payment again."
+                            $"A payment of {signed} was already sent for this request and its outcome is unknown, but the maximum price is now "
+                                + $"{command.MaxPrice}. Set the maximum price to {signed} to resend the same payment."
                         )
                     );
                     break;
@@ -126,7 +126,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                     Run(run, fingerprint, run.RunAsync(ask.Number));
                     break;
                 default:
-                    throw new InvalidOperationException("A fetch is decided in one of three ways.");
+                    throw new InvalidOperationException("Unexpected fetch decision.");
             }
         }
     }
@@ -135,11 +135,11 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     {
         if (running.Fingerprint != fingerprint)
         {
-            Sender.Tell(new Refusal(ErrorCodes.Conflict, $"The idempotency key '{key}' is in use for another request. Use a new one."));
+            Sender.Tell(new Refusal(ErrorCodes.Conflict, $"Idempotency key '{key}' is in use by a different request. Use a new key."));
         }
         else if (running.Askers.Count >= MaxWaiting)
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"{MaxWaiting} callers wait for this fetch already."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for this fetch (maximum {MaxWaiting})."));
         }
         else
         {
@@ -156,7 +156,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             success: reply => new Ended(key, reply, null),
             failure: e => new Ended(
                 key,
-                new Refusal(ErrorCodes.Internal, "The fetch failed by a defect of this peer; the log has more. Call again with the same idempotency key."),
+                new Refusal(ErrorCodes.Internal, "The fetch failed because of an internal error. See the log for details. Retry with the same idempotency key."),
                 e
             )
         );
@@ -166,7 +166,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     {
         if (ended.Defect is not null)
         {
-            Log.Error(ended.Defect, "A fetch failed");
+            Log.Error(ended.Defect, "Fetch failed with an unexpected exception");
         }
 
         if (_running.Remove(ended.Key, out var running))
@@ -176,7 +176,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>A session asks after a restart: what was never journalled never left.</summary>
+    /// <summary>Returns a payment's outcome to a session after a restart. An authorization that was never persisted was never sent.</summary>
     private void Resolve(FetchCommands.Resolve resolve)
     {
         var key = resolve.ChannelKey[FetchCommands.ChannelPrefix.Length..];
@@ -206,7 +206,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         {
             Sender.Tell(
                 happened is FetchEvents.Authorized || _state.Find(happened.Key, happened.Number) is not { } known
-                    ? new Refusal(ErrorCodes.Conflict, "The server's challenge was answered before, so it was not answered again. Try again.")
+                    ? new Refusal(ErrorCodes.Conflict, "The server reused a challenge that already has a payment, so no new payment was sent. Try again.")
                     : known
             );
             return;
@@ -235,7 +235,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             return;
         }
 
-        // One that can't be reached keeps nobody from asking the others.
+        // Check each chain separately, so that an unreachable chain does not block the others.
         Task.WhenAll(open.GroupBy(a => a.Signed.ChainId).Select(group => LookAsync(Self, group, _services.Time.GetUtcNow())))
             .PipeTo(Self, success: () => new AuthorizationsChecked(null), failure: e => new AuthorizationsChecked(e));
     }
@@ -246,7 +246,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         _lookers.Clear();
         if (looked.Failure is not null)
         {
-            Log.Warning("Not all of {0} open payments could be looked up: {1}", _state.OpenCount, looked.Failure.Message);
+            Log.Warning("Failed to check some of the {0} unresolved payments: {1}", _state.OpenCount, looked.Failure.Message);
         }
     }
 
@@ -268,7 +268,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             }
             catch (HttpRequestException e)
             {
-                // As of a token that another Stripe account has made. The others are asked about all the same.
+                // For example, the token may belong to a different Stripe account. Continue with the remaining authorizations.
                 unanswered = e;
             }
         }
@@ -279,13 +279,13 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>What became of an authorization, by Stripe's word or the chain's; null: nobody knows yet.</summary>
+    /// <summary>Queries Stripe or the chain for an authorization's outcome. Returns null if the outcome is not known yet.</summary>
     private async Task<IFetchEvent?> FateAsync(Authorization authorization, bool hasEnded, CancellationToken cancellationToken)
     {
         var signed = authorization.Signed;
         if (!authorization.IsReady)
         {
-            // What has no credential has not left, so nobody can use it.
+            // An authorization without a credential was never sent, so it cannot be used.
             return new FetchEvents.Unused(signed.Key, signed.Number);
         }
 
@@ -299,7 +299,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             return null;
         }
 
-        // Once used is for good; not used is for good once it has ended.
+        // A used authorization is final immediately. An unused authorization is final only after it expires.
         var isUsed = await chain.IsAuthorizationUsedAsync(signed.Payer, signed.Nonce, cancellationToken).ConfigureAwait(false);
         return isUsed ? new FetchEvents.Paid(signed.Key, signed.Number, null)
             : hasEnded ? new FetchEvents.Unused(signed.Key, signed.Number)
@@ -319,8 +319,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             isPaid ? known.Amount : Amount.Zero(known.Amount.Currency),
             false,
             isPaid
-                ? $"{ErrorCodes.ToolFailed}: It was paid, as {known.Witness} says; the server's answer is lost."
-                : $"{ErrorCodes.PaymentRequired}: The payment ended without having been used.",
+                ? $"{ErrorCodes.ToolFailed}: The payment was confirmed by {known.Witness}, but the server's response was lost."
+                : $"{ErrorCodes.PaymentRequired}: The payment authorization expired unused.",
             signed.Resource,
             null
         );
@@ -332,10 +332,10 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 }
 
 /// <summary>
-/// Asks the chain about what is open; also what activates the entity after a restart. Answered with <see cref="AuthorizationsChecked"/> when that has
-/// ended.
+/// A command that checks the outcomes of unresolved authorizations and activates the fetch actor after a restart. The reply is
+/// <see cref="AuthorizationsChecked"/>.
 /// </summary>
 internal sealed record CheckAuthorizations;
 
-/// <summary>The look has ended.</summary>
+/// <summary>The reply that is sent when a check of unresolved authorizations has finished.</summary>
 internal sealed record AuthorizationsChecked(Exception? Failure);

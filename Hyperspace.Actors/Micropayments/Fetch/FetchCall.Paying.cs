@@ -7,10 +7,10 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>How an offer is paid.</summary>
+/// <summary>Pays a server's offer.</summary>
 internal sealed partial class FetchCall
 {
-    /// <summary>Commits or releases what the session set aside for an authorization whose outcome is known.</summary>
+    /// <summary>Commits or releases the session's reservation for an authorization whose outcome is known.</summary>
     public static Task<object> CommitOrReleaseAsync(FetchServices services, Authorization known, TraceStep step) =>
         services.AskSessionAsync(
             known.Outcome == FetchOutcome.Paid
@@ -32,7 +32,7 @@ internal sealed partial class FetchCall
         {
             TokenOffer token => Sign(token, chain!.Token),
             StripeOffer card => (card.Nonce, card.Header, ""),
-            _ => throw new InvalidOperationException($"Nothing pays a {offer.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Unsupported offer type: {offer.GetType().Name}."),
         };
         var recorded = await RecordAsync(
                 new FetchEvents.Authorized(
@@ -59,7 +59,7 @@ internal sealed partial class FetchCall
             .ConfigureAwait(false);
         if (recorded is not Authorization authorization)
         {
-            var unwritten = recorded as Refusal ?? new Refusal(ErrorCodes.Internal, "The payment was not journalled, so it was not sent.");
+            var unwritten = recorded as Refusal ?? new Refusal(ErrorCodes.Internal, "The payment could not be persisted, so it was not sent.");
             await services
                 .AskSessionAsync(new SessionCommands.Release(command.SessionId, reservationId, Step(Amount.Zero(amount.Currency), unwritten, null)))
                 .ConfigureAwait(false);
@@ -80,20 +80,23 @@ internal sealed partial class FetchCall
         return (transfer.Nonce.ToArray(), header, value);
     }
 
-    /// <summary>Has Stripe make the token, and journals it before it leaves. One that has not left can't be used, whatever became of it.</summary>
+    /// <summary>
+    /// Creates a Stripe Shared Payment Token, persists it, and then sends it. A token that was never sent cannot be used, so a failure releases the
+    /// reservation.
+    /// </summary>
     private async Task<object> MintAndSendAsync(Authorization authorization, StripeOffer offer)
     {
         var signed = authorization.Signed;
         var (token, failure) = await SendAsync(t => services.Stripe!.MintAsync(offer, signed.ReservationId, t)).ConfigureAwait(false);
         var recorded = token is null
-            ? new Refusal(ErrorCodes.PaymentRequired, $"To pay {authorization.Amount} by card, Stripe has to make a token. {failure} Nothing was paid.")
+            ? new Refusal(ErrorCodes.PaymentRequired, $"Could not create the Stripe token to pay {authorization.Amount} by card. {failure} Nothing was paid.")
             : await RecordAsync(new FetchEvents.Minted(signed.Key, signed.Number, offer.Credential(token))).ConfigureAwait(false);
         if (recorded is Authorization { Outcome: FetchOutcome.Unclear, IsReady: true } ready)
         {
             return await SendPaidAsync(ready, again: false).ConfigureAwait(false);
         }
 
-        var refusal = recorded as Refusal ?? new Refusal(ErrorCodes.PaymentPending, "The payment was given up before it left. Call again.");
+        var refusal = recorded as Refusal ?? new Refusal(ErrorCodes.PaymentPending, "The payment was canceled before it was sent. Try again.");
         if (await RecordAsync(new FetchEvents.Unused(signed.Key, signed.Number)).ConfigureAwait(false) is Authorization { IsOpen: false } unused)
         {
             await CommitOrReleaseAsync(services, unused, Step(Amount.Zero(unused.Amount.Currency), refusal, null)).ConfigureAwait(false);
@@ -113,7 +116,7 @@ internal sealed partial class FetchCall
         {
             { IsPaid: true } => new FetchEvents.Paid(signed.Key, signed.Number, verdict.Reference),
 
-            // Only the first answer counts as no: a later one may say so because the first was a yes that got lost.
+            // Trust a rejection only on the first send. A resend may be rejected because the first send succeeded and its response was lost.
             { IsRefused: true } when !again || verdict.IsGivenBack => new FetchEvents.Refused(signed.Key, signed.Number),
             _ => null,
         };
@@ -121,7 +124,7 @@ internal sealed partial class FetchCall
         FetchFaults.Hit(FetchFaults.Recorded);
         if (known is { IsOpen: true, IsByStripe: true } && answer is not null && services.Stripe is { } stripe)
         {
-            // Stripe tells at once what a chain tells at the end only. When it can't be asked now, it is asked later.
+            // Stripe reports the outcome immediately, whereas a chain is conclusive only at expiry. If this query fails, a later check retries it.
             var (fate, _) = await SendAsync(token => stripe.FateAsync(known, hasEnded: false, token)).ConfigureAwait(false);
             known = fate is null ? known : await RecordAsync(fate).ConfigureAwait(false) as Authorization ?? known;
         }
@@ -139,13 +142,13 @@ internal sealed partial class FetchCall
             (FetchOutcome.Unclear, { IsSuccess: true }) => Response(answer, FetchPayment.Pending, known),
             (FetchOutcome.Paid, _) => new Refusal(
                 ErrorCodes.AlreadyServed,
-                $"This call was paid ({known.Amount}), but the server does not answer it again{Because(answer, failure)}."
+                $"This call was already paid ({known.Amount}), but the server did not return the response again{Because(answer, failure)}."
             ),
             _ => new Refusal(
                 ErrorCodes.PaymentPending,
-                $"A payment of {known.Amount} was sent and it is not known whether it was taken{Because(answer, failure)}. "
-                    + $"It stays set aside until it has ended ({known.End:O}) and {known.Witness} tells. "
-                    + $"Call again with the idempotency key '{signed.Key}' to send the same payment again; another key would pay twice."
+                $"A payment of {known.Amount} was sent, but its outcome is unknown{Because(answer, failure)}. The amount stays reserved until the "
+                    + $"authorization expires ({known.End:O}) and {known.Witness} confirms the outcome. "
+                    + $"Retry with idempotency key '{signed.Key}' to resend the same payment. A different key would pay twice."
             ),
         };
     }

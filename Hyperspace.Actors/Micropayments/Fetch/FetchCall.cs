@@ -10,33 +10,33 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>
-/// One fetch: asks the server, and if that wants money takes an offer, has the session set the amount aside, has the
-/// authorization journalled, and only then sends it. Whatever was sent is committed or released in the session as soon as its outcome is known.
+/// Executes one HTTP fetch. If the server requires payment, the call selects an offer, reserves the amount in the session, persists the authorization, and only
+/// then sends it. The reservation is committed or released as soon as the outcome is known.
 /// </summary>
-/// <param name="services">The peer.</param>
-/// <param name="journal">The actor that journals: answers an event with the <see cref="Authorization"/> as it now stands, or a <see cref="Refusal"/>.</param>
-/// <param name="command">What the caller wants.</param>
-/// <param name="call">The request, checked.</param>
+/// <param name="services">The peer-wide dependencies of fetches.</param>
+/// <param name="journal">The actor that persists each event and replies with the updated <see cref="Authorization"/> or a <see cref="Refusal"/>.</param>
+/// <param name="command">The caller's fetch command.</param>
+/// <param name="call">The validated HTTP request.</param>
 internal sealed partial class FetchCall(FetchServices services, IActorRef journal, FetchCommands.Fetch command, HttpCall call)
 {
     private const int TraceCharacters = 16 * 1024;
 
-    // Servers are known to give one challenge to two calls; the next one is another.
+    // Some servers issue the same challenge to two calls. A retry gets a new challenge.
     private const int MaxChallenges = 5;
     private static readonly TimeSpan JournalTimeout = TimeSpan.FromSeconds(30);
     private readonly DateTimeOffset _startedAt = services.Time.GetUtcNow();
     private readonly long _started = services.Time.GetTimestamp();
 
-    /// <summary>What the caller wants.</summary>
+    /// <summary>The caller's fetch command.</summary>
     public FetchCommands.Fetch Command => command;
 
-    /// <summary>Whether the server has asked to be paid.</summary>
+    /// <summary>Whether the server has requested payment.</summary>
     public bool IsAskedToPay { get; private set; }
 
-    /// <summary>What the guard's lists and the trace call fetches from that server.</summary>
+    /// <summary>Returns the operation name that identifies fetches from a server in guard lists and traces.</summary>
     public static string OperationOf(Uri url) => "fetch:" + url.Authority;
 
-    /// <summary>A hash that two requests share only if they are the same.</summary>
+    /// <summary>Computes a hash of the request's method, URL, headers and body.</summary>
     public static string FingerprintOf(FetchCommands.Fetch command) =>
         Convert.ToHexStringLower(
             SHA256.HashData(
@@ -52,7 +52,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
             )
         );
 
-    /// <summary>Asks the server, and pays if it must be paid; signs an authorization of this number at most.</summary>
+    /// <summary>Sends the request and pays if the server requires it. Records at most one authorization, with the specified number.</summary>
     public async Task<object> RunAsync(int number)
     {
         var free = Amount.Zero(command.MaxPrice.Currency);
@@ -77,7 +77,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
             {
                 return new Refusal(
                     ErrorCodes.PaymentRequired,
-                    $"{call.Url.Authority} wants to be paid, but is not reached by https: anybody between could take the payment's place. Nothing was signed."
+                    $"{call.Url.Authority} requires payment, but the URL does not use HTTPS, so an attacker could redirect the payment. Nothing was signed."
                 );
             }
 
@@ -103,7 +103,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
     }
 
-    /// <summary>Sends an authorization again that left before, and signs none.</summary>
+    /// <summary>Resends an authorization that was sent before, without signing a new one.</summary>
     public Task<object> RunAgainAsync(Authorization authorization) => SendPaidAsync(authorization, again: true);
 
     private bool HasAuthorization => call.Headers.Keys.Any(h => h.Equals("Authorization", StringComparison.OrdinalIgnoreCase));
@@ -112,7 +112,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     {
         var free = Amount.Zero(command.MaxPrice.Currency);
         var reservationId = NewReservation();
-        var unreachable = answer is null ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} gave no answer: {failure} Nothing was paid.") : null;
+        var unreachable = answer is null ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} did not respond: {failure} Nothing was paid.") : null;
         if (await ReserveAsync(reservationId, free, channelKey: null).ConfigureAwait(false) is { } refused)
         {
             return unreachable ?? refused;
@@ -136,7 +136,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         {
             Reserved => null,
             Refusal refusal => refusal,
-            var other => new Refusal(ErrorCodes.Internal, $"The session answered with {other.GetType().Name}."),
+            var other => new Refusal(ErrorCodes.Internal, $"Unexpected reply from the session: {other.GetType().Name}."),
         };
 
     private async Task<object> RecordAsync(IFetchEvent happened)
@@ -147,7 +147,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.JournalFailed, "The journal of payments did not answer in time, so nothing was sent.");
+            return new Refusal(ErrorCodes.JournalFailed, "The write to the payments journal timed out, so nothing was sent.");
         }
     }
 
@@ -161,7 +161,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
-            return (null, $"It took longer than {command.Timeout.TotalMilliseconds:0} ms.");
+            return (null, $"The request timed out after {command.Timeout.TotalMilliseconds:0} ms.");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
@@ -191,7 +191,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         var error =
             refusal is not null ? $"{refusal.Code}: {refusal.Message}"
             : ok ? null
-            : $"{ErrorCodes.ToolFailed}: The server answered {answer?.Status}.";
+            : $"{ErrorCodes.ToolFailed}: The server returned HTTP {answer?.Status}.";
         return new TraceStep(
             0,
             "fetch",
@@ -207,12 +207,12 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     }
 
     private static string Because(HttpAnswer? answer, string? failure) =>
-        answer is null ? $" ({failure!.TrimEnd('.')})" : $" (the server answered {answer.Status})";
+        answer is null ? $" ({failure!.TrimEnd('.')})" : $" (the server returned HTTP {answer.Status})";
 
     private static string NewReservation() => $"fetch-{Guid.CreateVersion7():N}";
 
     private static string Cut(string text) => CutText.ToLength(text, TraceCharacters);
 }
 
-/// <summary>Asks the actor to journal an event; answered with the <see cref="Authorization"/> as it then stands, or a <see cref="Refusal"/>.</summary>
+/// <summary>A command that persists a fetch event. The reply is the updated <see cref="Authorization"/> or a <see cref="Refusal"/>.</summary>
 internal sealed record FetchRecord(IFetchEvent Event);

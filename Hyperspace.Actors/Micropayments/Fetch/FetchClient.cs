@@ -6,18 +6,18 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>An HTTP answer, read whole.</summary>
-/// <param name="Status">Its status code.</param>
-/// <param name="Headers">Its headers by lower-case name; several of one name joined with commas.</param>
-/// <param name="WwwAuthenticate">Each line of <c>WWW-Authenticate</c>.</param>
-/// <param name="Body">At most <see cref="FetchLimits.ResponseBytes"/>.</param>
-/// <param name="IsCut">Whether there was more.</param>
+/// <summary>An HTTP response whose body has been read into memory.</summary>
+/// <param name="Status">The HTTP status code.</param>
+/// <param name="Headers">The headers, keyed by lowercase name. Repeated headers are joined with commas.</param>
+/// <param name="WwwAuthenticate">The values of the <c>WWW-Authenticate</c> headers, one per header line.</param>
+/// <param name="Body">The body, truncated to <see cref="FetchLimits.ResponseBytes"/>.</param>
+/// <param name="IsCut">Whether the body was truncated.</param>
 internal sealed record HttpAnswer(int Status, IReadOnlyDictionary<string, string> Headers, IReadOnlyList<string> WwwAuthenticate, byte[] Body, bool IsCut)
 {
-    /// <summary>Whether it is 2xx.</summary>
+    /// <summary>Whether the status code is 2xx.</summary>
     public bool IsSuccess => Status is >= 200 and < 300;
 
-    /// <summary>The body as text: in the charset that its header names, or in UTF-8; null when it is none.</summary>
+    /// <summary>Decodes the body using the charset in the Content-Type header, or UTF-8 by default. Returns null if the body is not valid text.</summary>
     public string? Text()
     {
         if (
@@ -29,7 +29,7 @@ internal sealed record HttpAnswer(int Status, IReadOnlyDictionary<string, string
             return BoundedReader.Decode(Body, charset);
         }
 
-        // A body may have been cut inside a character.
+        // Truncation can split a multibyte character.
         for (var end = Body.Length; end >= Math.Max(0, Body.Length - (IsCut ? 3 : 0)); end--)
         {
             if (Utf8.IsValid(Body.AsSpan(0, end)))
@@ -42,16 +42,16 @@ internal sealed record HttpAnswer(int Status, IReadOnlyDictionary<string, string
     }
 }
 
-/// <summary>A request as the caller wants it.</summary>
-/// <param name="Url">Where.</param>
-/// <param name="Method">As <c>GET</c>.</param>
+/// <summary>An HTTP request, as specified by the caller.</summary>
+/// <param name="Url">The request URL.</param>
+/// <param name="Method">The HTTP method, such as <c>GET</c>.</param>
 /// <param name="Headers">The caller's headers.</param>
-/// <param name="Body">The body; null: none.</param>
+/// <param name="Body">The request body, or null if there is none.</param>
 internal sealed record HttpCall(Uri Url, string Method, IReadOnlyDictionary<string, string> Headers, byte[]? Body);
 
 /// <summary>
-/// Sends requests that may be paid for: to public addresses, or to this machine when the URL names it; no redirect is
-/// followed, no cookie kept, and bodies are cut.
+/// Sends HTTP requests that may require payment. The client connects only to public addresses, or to loopback if the URL names it explicitly. Redirects and
+/// cookies are disabled, and large bodies are truncated.
 /// </summary>
 internal sealed class FetchClient : IDisposable
 {
@@ -59,9 +59,9 @@ internal sealed class FetchClient : IDisposable
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private readonly HttpClient _unpaid = ClientOf(PublicAddresses.ConnectOrLoopbackAsync, TimeSpan.FromMinutes(2));
 
-    /// <summary>Sends a request that pays nothing.</summary>
-    /// <exception cref="HttpRequestException">No whole answer came.</exception>
-    /// <exception cref="IOException">No whole answer came.</exception>
+    /// <summary>Sends a request without a payment.</summary>
+    /// <exception cref="HttpRequestException">No complete response was received.</exception>
+    /// <exception cref="IOException">No complete response was received.</exception>
     public Task<HttpAnswer> SendAsync(HttpCall call, CancellationToken cancellationToken)
     {
         var request = RequestOf(call);
@@ -70,11 +70,11 @@ internal sealed class FetchClient : IDisposable
     }
 
     /// <summary>
-    /// Sends a request that pays, once: on a connection of its own that is not made a second time, as the client would send
-    /// again by itself what it finds unanswered, and the server's word about the second would be taken for that about the first.
+    /// Sends a request with a payment exactly once, on a dedicated connection that is never reopened. Otherwise the HTTP client could retry automatically, and
+    /// the response to the retry would be mistaken for the outcome of the first request.
     /// </summary>
-    /// <exception cref="HttpRequestException">No whole answer came: it may have been paid.</exception>
-    /// <exception cref="IOException">No whole answer came: it may have been paid.</exception>
+    /// <exception cref="HttpRequestException">No complete response was received. The payment may have been made.</exception>
+    /// <exception cref="IOException">No complete response was received. The payment may have been made.</exception>
     public static async Task<HttpAnswer> PayAsync(
         HttpCall call,
         string idempotencyKey,
@@ -87,7 +87,7 @@ internal sealed class FetchClient : IDisposable
             (context, token) =>
                 Interlocked.Increment(ref connections) == 1
                     ? PublicAddresses.ConnectOrLoopbackAsync(context, token)
-                    : throw new IOException("The connection was cut."),
+                    : throw new IOException("The connection was lost."),
             TimeSpan.Zero
         );
         var request = RequestOf(call);
@@ -111,7 +111,7 @@ internal sealed class FetchClient : IDisposable
                 MaxResponseHeadersLength = MaxHeaderKilobytes,
                 ConnectCallback = connect,
 
-                // Whoever serves it has no part in the caller's trace.
+                // Do not propagate the caller's trace context to third-party servers.
                 ActivityHeadersPropagator = null,
             }
         )

@@ -2,38 +2,40 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>An event of the journal of paid fetches.</summary>
+/// <summary>A persisted event of a paid fetch.</summary>
 internal interface IFetchEvent
 {
     /// <summary>The call's idempotency key.</summary>
     string Key { get; }
 
-    /// <summary>Which of the call's authorizations: 1, 2, ….</summary>
+    /// <summary>The sequence number of the authorization within the call, starting at 1.</summary>
     int Number { get; }
 }
 
-/// <summary>What is journalled of paid fetches, each before its consequences.</summary>
+/// <summary>The persisted events of paid fetches. Each event is persisted before it takes effect.</summary>
 internal static class FetchEvents
 {
-    /// <summary>An authorization was signed; it leaves after this is on disk.</summary>
+    /// <summary>An authorization was signed. The authorization is sent only after this event is persisted.</summary>
     /// <param name="Key">The call's idempotency key.</param>
-    /// <param name="Number">Which of the call's authorizations.</param>
-    /// <param name="Fingerprint">Hash of the request, so that the key is not used for another.</param>
-    /// <param name="SessionId">The session that set the amount aside.</param>
-    /// <param name="ReservationId">As what it did.</param>
-    /// <param name="Resource">Origin and path of the URL; what follows a question mark may be a secret.</param>
-    /// <param name="Wire">Which wire it was asked by: <see cref="PaymentOffer.Wire"/>.</param>
-    /// <param name="ChainId">EIP-155 id; 0 when Stripe moves the money.</param>
-    /// <param name="Token">The token's contract; empty when Stripe moves the money.</param>
-    /// <param name="Payer">This peer's wallet.</param>
-    /// <param name="Payee">Who gets them: <see cref="PaymentOffer.Payee"/>.</param>
-    /// <param name="Micro">Token units, or micro-USD.</param>
-    /// <param name="Currency">Currency code of the ledger.</param>
-    /// <param name="Nonce">EIP-3009 nonce, or what stands for the challenge that Stripe's token answers.</param>
-    /// <param name="ValidBefore">Unix seconds at which it ends.</param>
-    /// <param name="Header">Name of the header that carries it.</param>
-    /// <param name="Credential">Value of that header, with the challenge that it answers; empty until <see cref="Minted"/>.</param>
-    /// <param name="AtMs">When it was signed: Unix milliseconds.</param>
+    /// <param name="Number">The sequence number of the authorization within the call.</param>
+    /// <param name="Fingerprint">The hash of the request, which prevents the key from being reused for a different request.</param>
+    /// <param name="SessionId">The session that reserved the amount.</param>
+    /// <param name="ReservationId">The ID of the session's reservation.</param>
+    /// <param name="Resource">The origin and path of the URL. The query string is omitted because it can contain secrets.</param>
+    /// <param name="Wire">The payment protocol. See <see cref="PaymentOffer.Wire"/>.</param>
+    /// <param name="ChainId">The EIP-155 chain ID, or 0 for a Stripe payment.</param>
+    /// <param name="Token">The address of the token contract, or empty for a Stripe payment.</param>
+    /// <param name="Payer">This peer's wallet address.</param>
+    /// <param name="Payee">The recipient. See <see cref="PaymentOffer.Payee"/>.</param>
+    /// <param name="Micro">The amount, in token units or micro-USD.</param>
+    /// <param name="Currency">The currency code that the ledger uses.</param>
+    /// <param name="Nonce">The EIP-3009 nonce or, for a Stripe payment, a hash that identifies the challenge.</param>
+    /// <param name="ValidBefore">The expiry time, in Unix seconds.</param>
+    /// <param name="Header">The name of the header that carries the credential.</param>
+    /// <param name="Credential">
+    /// The header value, which includes the echoed challenge. For a Stripe payment, the value is empty until <see cref="Minted"/>.
+    /// </param>
+    /// <param name="AtMs">The signing time, in Unix milliseconds.</param>
     public sealed record Authorized(
         string Key,
         int Number,
@@ -55,21 +57,23 @@ internal static class FetchEvents
         long AtMs
     ) : IFetchEvent;
 
-    /// <summary>Stripe has made the token of an authorization; it leaves after this is on disk.</summary>
+    /// <summary>Stripe created the token for an authorization. The token is sent only after this event is persisted.</summary>
     /// <param name="Key">The call's idempotency key.</param>
-    /// <param name="Number">Which of the call's authorizations.</param>
-    /// <param name="Credential">As that of <see cref="Authorized"/>, with the token in it.</param>
+    /// <param name="Number">The sequence number of the authorization within the call.</param>
+    /// <param name="Credential">The header value that contains the token, which replaces the empty credential of <see cref="Authorized"/>.</param>
     public sealed record Minted(string Key, int Number, string Credential) : IFetchEvent;
 
-    /// <summary>The server refused it. It may still be handed in until it ends.</summary>
+    /// <summary>The server rejected an authorization. The server can still redeem it until it expires.</summary>
     public sealed record Refused(string Key, int Number) : IFetchEvent;
 
-    /// <summary>It was paid, by the server's word, the chain's or Stripe's.</summary>
+    /// <summary>The server, the chain or Stripe confirmed that an authorization was paid.</summary>
     /// <param name="Key">The call's idempotency key.</param>
-    /// <param name="Number">Which of the call's authorizations.</param>
-    /// <param name="Reference">The server's reference, as a transaction's hash; null when it told none.</param>
+    /// <param name="Number">The sequence number of the authorization within the call.</param>
+    /// <param name="Reference">The server's payment reference, such as a transaction hash, or null if the server returned none.</param>
     public sealed record Paid(string Key, int Number, string? Reference) : IFetchEvent;
 
-    /// <summary>It never left, or has ended and the chain or Stripe says that it was not used: the amount is free again.</summary>
+    /// <summary>
+    /// An authorization was never sent, or it expired and the chain or Stripe confirmed that it was not used. The reserved amount is released.
+    /// </summary>
     public sealed record Unused(string Key, int Number) : IFetchEvent;
 }

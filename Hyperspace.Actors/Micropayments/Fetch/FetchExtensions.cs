@@ -11,16 +11,16 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>Wires fetches that may be paid for into a peer.</summary>
+/// <summary>Extension methods that add paid HTTP fetches to a peer.</summary>
 public static class FetchExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Fetches"/>. Call it after the engine. Needs <see cref="PeerOptions"/>,
-    /// <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> among the services, and the chains when there are any.
+    /// Registers <see cref="ActorKeys.Fetches"/>. Call this method after registering the engine. Requires the <see cref="PeerOptions"/>,
+    /// <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services, and the chain services if any chain is configured.
     /// </summary>
     public static AkkaConfigurationBuilder WithFetch(this AkkaConfigurationBuilder builder) => builder.WithFetch(new FetchTimes());
 
-    /// <summary>As above, with other times to wait.</summary>
+    /// <summary>Registers <see cref="ActorKeys.Fetches"/> with custom timeouts.</summary>
     internal static AkkaConfigurationBuilder WithFetch(this AkkaConfigurationBuilder builder, FetchTimes times) =>
         builder
             .WithJournalFormat("hyperspace-fetch", SerializerIds.Fetch, FetchJournal.Format)
@@ -48,7 +48,7 @@ public static class FetchExtensions
             .WithActors(
                 (_, registry, resolver) =>
                 {
-                    // Without a chain or a card nothing is signed, so nothing is open.
+                    // Without a chain or a card, no authorization can be signed, so there is nothing to check.
                     if (resolver.GetService<PeerOptions>() is { Chains.Count: > 0 } or { Stripe: not null })
                     {
                         registry.Get<ActorKeys.Fetches>().Tell(new CheckAuthorizations());

@@ -2,24 +2,24 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>The steps of a paid fetch at which a test lets the buyer's process die; each is hit by one.</summary>
+/// <summary>The fault injection points at which tests crash the buyer's process during a paid fetch. A test covers each point.</summary>
 internal static class FetchFaults
 {
-    /// <summary>The session has set the amount aside, and nothing was signed.</summary>
+    /// <summary>The fault point after the session has reserved the amount and before anything is signed.</summary>
     public const string Reserved = "fetch.reserved";
 
-    /// <summary>The authorization is journalled and was not sent.</summary>
+    /// <summary>The fault point after the authorization is persisted and before it is sent.</summary>
     public const string Journalled = "fetch.journalled";
 
-    /// <summary>The server has answered the payment, which is not journalled.</summary>
+    /// <summary>The fault point after the server has responded to the payment and before the outcome is persisted.</summary>
     public const string Answered = "fetch.answered";
 
-    /// <summary>What became of the payment is journalled, and the session was not told.</summary>
+    /// <summary>The fault point after the payment's outcome is persisted and before the session is updated.</summary>
     public const string Recorded = "fetch.recorded";
 
-    /// <summary>All of them.</summary>
+    /// <summary>All fetch fault points.</summary>
     public static IReadOnlyList<string> All { get; } = [Reserved, Journalled, Answered, Recorded];
 
-    /// <summary>Dies here if the process was told to.</summary>
+    /// <summary>Crashes the process if the specified fault point is armed.</summary>
     public static void Hit(string point) => FaultPoints.Hit(point);
 }

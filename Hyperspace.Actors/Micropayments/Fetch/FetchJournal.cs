@@ -4,10 +4,10 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>How paid fetches are written into the payments journal (<c>fetch_journal.proto</c>).</summary>
+/// <summary>The payments journal serialization (<c>fetch_journal.proto</c>) for paid fetches.</summary>
 internal static class FetchJournal
 {
-    /// <summary>Events and the snapshot.</summary>
+    /// <summary>The journal format for fetch events and snapshots.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<FetchEvents.Authorized, Journal.Authorized>("fetch-authorized:1", ToMessage, ToRecord)

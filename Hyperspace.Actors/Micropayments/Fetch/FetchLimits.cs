@@ -1,20 +1,24 @@
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>How much paid fetches may take.</summary>
+/// <summary>The limits on paid fetches.</summary>
 internal static class FetchLimits
 {
-    /// <summary>Most of a body that is kept: another peer's <c>/pay</c> may answer with 4 MiB of files in base64.</summary>
+    /// <summary>
+    /// The maximum size of a response body, in bytes. The limit allows for another peer's <c>/pay</c> endpoint, which can return 4 MiB of files in base64.
+    /// </summary>
     public const int ResponseBytes = 6 * 1024 * 1024;
 
-    /// <summary>Authorizations whose outcome is not known: what they are over stays set aside.</summary>
+    /// <summary>The maximum number of unresolved authorizations. The amount of each one stays reserved.</summary>
     public const int OpenAuthorizations = 4096;
 
-    /// <summary>Authorizations that one call gets; each but the last was refused or ended unused.</summary>
+    /// <summary>The maximum number of authorizations per call. A new one is signed only after the previous one was rejected or expired unused.</summary>
     public const int AuthorizationsPerCall = 16;
 
-    /// <summary>Calls with a known outcome that are remembered, so that a repeated one is not paid again; the oldest are forgotten.</summary>
+    /// <summary>The maximum number of resolved calls that are retained to prevent paying twice for a retry. The oldest calls are evicted first.</summary>
     public const int RememberedCalls = 20_000;
 
-    /// <summary>Sessions whose last unpaid fetch is remembered, with its body, so that it can be settled; the oldest are forgotten.</summary>
+    /// <summary>
+    /// The maximum number of sessions whose last unpaid fetch, including its body, is retained for later payment. The oldest entries are evicted first.
+    /// </summary>
     public const int UnpaidSessions = 128;
 }

@@ -9,14 +9,14 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>What fetches need of their peer.</summary>
-/// <param name="Wallet">Signs authorizations.</param>
-/// <param name="Client">Sends requests.</param>
+/// <summary>The peer-wide dependencies of paid fetches.</summary>
+/// <param name="Wallet">The wallet that signs authorizations.</param>
+/// <param name="Client">The client that sends HTTP requests.</param>
 /// <param name="Chains">The configured chains.</param>
-/// <param name="Stripe">The configured Stripe account; null: none.</param>
-/// <param name="Time">The clock.</param>
-/// <param name="NewNonce">32 random bytes.</param>
-/// <param name="Registry">Where the sessions are.</param>
+/// <param name="Stripe">The client for the configured Stripe account, or null if there is none.</param>
+/// <param name="Time">The time provider.</param>
+/// <param name="NewNonce">A function that returns 32 random bytes.</param>
+/// <param name="Registry">The registry that resolves the session region.</param>
 internal sealed record FetchServices(
     IWallet Wallet,
     FetchClient Client,
@@ -29,12 +29,12 @@ internal sealed record FetchServices(
 {
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Asks the session; no answer in time is a refusal too.</summary>
+    /// <summary>Sends a message to a session and returns its reply, or a refusal on timeout.</summary>
     public async Task<object> AskSessionAsync(ISessionMessage message)
     {
         if (!Registry.TryGet<ActorKeys.Sessions>(out var sessions))
         {
-            return new Refusal(ErrorCodes.Internal, "This peer keeps no sessions.");
+            return new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer.");
         }
 
         try
@@ -43,7 +43,7 @@ internal sealed record FetchServices(
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, $"The session did not answer {message.GetType().Name} within {SessionTimeout.TotalSeconds} seconds.");
+            return new Refusal(ErrorCodes.Timeout, $"The session did not respond to {message.GetType().Name} within {SessionTimeout.TotalSeconds} seconds.");
         }
     }
 }

@@ -6,47 +6,49 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>What became of an authorization. The numbers are journalled.</summary>
+/// <summary>The outcome of a payment authorization. The numeric values are persisted.</summary>
 internal enum FetchOutcome
 {
-    /// <summary>It left, or was about to; nobody knows.</summary>
+    /// <summary>The authorization was sent or was about to be sent, and its outcome is unknown.</summary>
     Unclear = 0,
 
-    /// <summary>The server refused it, and could still hand it in.</summary>
+    /// <summary>The server rejected the authorization but could still redeem it.</summary>
     Refused = 1,
 
-    /// <summary>It was paid.</summary>
+    /// <summary>The authorization was paid.</summary>
     Paid = 2,
 
-    /// <summary>It has ended without having been used, or never left.</summary>
+    /// <summary>The authorization expired unused or was never sent.</summary>
     Unused = 3,
 }
 
-/// <summary>An authorization and what became of it.</summary>
-/// <param name="Signed">As it was signed.</param>
-/// <param name="Outcome">What became of it.</param>
-/// <param name="Reference">The server's reference, once paid.</param>
+/// <summary>A payment authorization for a fetch, together with its outcome.</summary>
+/// <param name="Signed">The event that recorded the signed authorization.</param>
+/// <param name="Outcome">The current outcome.</param>
+/// <param name="Reference">The server's payment reference, or null if there is none.</param>
 internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome Outcome, string? Reference)
 {
-    /// <summary>The amount that the session set aside for it.</summary>
+    /// <summary>The amount that the session reserved for the authorization.</summary>
     public Amount Amount => new(Signed.Micro, Currency.Parse(Signed.Currency));
 
-    /// <summary>Whether Stripe moves the money, and not a chain.</summary>
+    /// <summary>Whether the payment is made through Stripe instead of on chain.</summary>
     public bool IsByStripe => Signed.Wire == PaymentOffer.Stripe;
 
-    /// <summary>Whether it may have left: not before Stripe has made its token.</summary>
+    /// <summary>
+    /// Whether the authorization has a credential and therefore may have been sent. A Stripe authorization has no credential until its token is created.
+    /// </summary>
     public bool IsReady => Signed.Credential.Length > 0;
 
-    /// <summary>Whether its amount stays set aside.</summary>
+    /// <summary>Whether the authorization is unresolved, so that its amount stays reserved.</summary>
     public bool IsOpen => Outcome is FetchOutcome.Unclear or FetchOutcome.Refused;
 
-    /// <summary>When it ends.</summary>
+    /// <summary>The time at which the authorization expires.</summary>
     public DateTimeOffset End => DateTimeOffset.FromUnixTimeSeconds((long)Signed.ValidBefore);
 
-    /// <summary>Who knows what became of it, for messages.</summary>
+    /// <summary>The name of the system that can confirm the outcome, for use in messages.</summary>
     public string Witness => IsByStripe ? "Stripe" : "the chain";
 
-    /// <summary>As callers see it.</summary>
+    /// <summary>Converts the authorization to the receipt that is returned to callers.</summary>
     public FetchReceipt View() =>
         new(
             Signed.Wire,
@@ -59,58 +61,58 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
         );
 }
 
-/// <summary>How a call goes on.</summary>
+/// <summary>The action to take for a fetch.</summary>
 internal abstract record FetchDecision
 {
-    /// <summary>It may ask the server, and sign an authorization of this number.</summary>
+    /// <summary>The decision to send the request and, if payment is required, sign an authorization with the specified number.</summary>
     public sealed record Ask(int Number) : FetchDecision;
 
-    /// <summary>It sends this authorization again, and signs none.</summary>
+    /// <summary>The decision to resend an existing authorization without signing a new one.</summary>
     public sealed record SendAgain(Authorization Authorization) : FetchDecision;
 
-    /// <summary>It goes no further.</summary>
+    /// <summary>The decision to reject the fetch.</summary>
     public sealed record Refuse(Refusal Refusal) : FetchDecision;
 }
 
 /// <summary>
-/// Paid fetches, pure: per call the authorizations that were signed for it. No second one is signed while a first one's
-/// outcome is unclear, and whatever could still be handed in stays set aside.
+/// The state of paid fetches: the authorizations that were signed for each call. No new authorization is signed while the outcome of the previous one is
+/// unknown. An amount stays reserved as long as its authorization could be redeemed. This type does no I/O.
 /// </summary>
 internal sealed record FetchState
 {
-    /// <summary>How long they are remembered after their authorizations have ended.</summary>
+    /// <summary>The time for which a resolved call is retained after its authorizations expire.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
-    // Looked through once in so many new calls.
+    // Old calls are pruned once per this many new calls.
     private const int PruneEvery = 256;
 
-    /// <summary>The authorizations of each call, by its key, in their order.</summary>
+    /// <summary>The authorizations of each call in signing order, keyed by idempotency key.</summary>
     public ImmutableDictionary<string, ImmutableList<Authorization>> Calls { get; init; } =
         ImmutableDictionary<string, ImmutableList<Authorization>>.Empty.WithComparers(StringComparer.Ordinal);
 
-    /// <summary>The nonces of all of them.</summary>
+    /// <summary>The nonces of all retained authorizations.</summary>
     public ImmutableHashSet<string> Nonces { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>How many are open.</summary>
+    /// <summary>The number of unresolved authorizations.</summary>
     public int OpenCount { get; init; }
 
-    /// <summary>Authorizations whose outcome is not known.</summary>
+    /// <summary>The unresolved authorizations.</summary>
     public IEnumerable<Authorization> Open => Calls.Values.SelectMany(c => c).Where(a => a.IsOpen);
 
-    /// <summary>How a call goes on.</summary>
+    /// <summary>Decides whether a fetch sends a new request, resends an earlier authorization, or is rejected.</summary>
     public FetchDecision Decide(string key, string fingerprint, DateTimeOffset now)
     {
         var earlier = Calls.GetValueOrDefault(key, []);
         if (earlier.Count == 0)
         {
             return OpenCount >= FetchLimits.OpenAuthorizations
-                ? Refuse(ErrorCodes.RateLimited, $"{FetchLimits.OpenAuthorizations} payments are unclear already. Wait for some of them to end.")
+                ? Refuse(ErrorCodes.RateLimited, $"Too many payments are unresolved (maximum {FetchLimits.OpenAuthorizations}). Wait for some of them to complete or expire.")
                 : new FetchDecision.Ask(1);
         }
 
         if (earlier[0].Signed.Fingerprint != fingerprint)
         {
-            return Refuse(ErrorCodes.Conflict, $"The idempotency key '{key}' was used for another request. Use a new one.");
+            return Refuse(ErrorCodes.Conflict, $"Idempotency key '{key}' was already used for a different request. Use a new key.");
         }
 
         var last = earlier[^1];
@@ -118,30 +120,31 @@ internal sealed record FetchState
         {
             FetchOutcome.Unclear when !last.IsReady => Refuse(
                 ErrorCodes.PaymentPending,
-                $"This peer was stopped while it prepared a payment of {last.Amount}, which has not left. It is given up within a minute; call again then."
+                $"This peer stopped while preparing a payment of {last.Amount}, which was never sent. The payment will be canceled within a minute. "
+                    + $"Try again then."
             ),
             FetchOutcome.Unclear or FetchOutcome.Paid when now < last.End => new FetchDecision.SendAgain(last),
             FetchOutcome.Unclear => Refuse(
                 ErrorCodes.PaymentPending,
-                $"The payment of {last.Amount} ended at {last.End:O} and it is not known yet whether it was used. "
-                    + $"It stays set aside until {last.Witness} tells; nothing else is signed before."
+                $"The authorization for {last.Amount} expired at {last.End:O}, and it is not yet known whether it was used. "
+                    + $"The amount stays reserved, and no new payment is signed, until {last.Witness} confirms the outcome."
             ),
             FetchOutcome.Paid => Refuse(
                 ErrorCodes.AlreadyServed,
-                $"This call was paid ({last.Amount}) and answered before. To pay and call again, use a new idempotency key."
+                $"This call was already paid ({last.Amount}) and served. To pay and call again, use a new idempotency key."
             ),
             _ when earlier.Count >= FetchLimits.AuthorizationsPerCall => Refuse(
                 ErrorCodes.RateLimited,
-                $"{FetchLimits.AuthorizationsPerCall} payments for this call were refused or ended. Use a new idempotency key."
+                $"This call has reached the limit of {FetchLimits.AuthorizationsPerCall} rejected or expired payments. Use a new idempotency key."
             ),
             _ => new FetchDecision.Ask(earlier.Count + 1),
         };
     }
 
     /// <summary>
-    /// True when the event still says something new. An outcome is told once, and a refusal may only turn into paid or unused.
-    /// An authorization is signed when the call's earlier ones were refused or ended, and only with a nonce that no other has:
-    /// servers are known to give one challenge to two calls, and the token would move once for both.
+    /// Returns whether an event is a valid state transition. A final outcome is recorded only once, and a rejected authorization can only become paid or
+    /// unused. A new authorization requires that the call's earlier ones were rejected or unused, and that its nonce is unique. Some servers issue the same
+    /// challenge to two calls, and one transfer would then count for both.
     /// </summary>
     public bool Accepts(IFetchEvent happened)
     {
@@ -158,7 +161,7 @@ internal sealed record FetchState
         };
     }
 
-    /// <summary>The state after an event.</summary>
+    /// <summary>Returns the state after applying an event.</summary>
     public FetchState Apply(IFetchEvent happened) =>
         happened switch
         {
@@ -167,13 +170,13 @@ internal sealed record FetchState
             FetchEvents.Refused => With(happened, FetchOutcome.Refused, null),
             FetchEvents.Paid e => With(happened, FetchOutcome.Paid, e.Reference),
             FetchEvents.Unused => With(happened, FetchOutcome.Unused, null),
-            _ => throw new InvalidOperationException($"{happened.GetType().Name} is no event of a fetch."),
+            _ => throw new InvalidOperationException($"Unexpected event {happened.GetType().Name} for a fetch."),
         };
 
-    /// <summary>The authorization that a reservation was made for; null when there is none.</summary>
+    /// <summary>Returns the authorization for a reservation, or null if there is none.</summary>
     public Authorization? Find(string key, string reservationId) => Calls.GetValueOrDefault(key)?.Find(a => a.Signed.ReservationId == reservationId);
 
-    /// <summary>An authorization; null when there is none.</summary>
+    /// <summary>Returns a call's authorization with the specified number, or null if there is none.</summary>
     public Authorization? Find(string key, int number) =>
         Calls.GetValueOrDefault(key) is { } call && number >= 1 && number <= call.Count ? call[number - 1] : null;
 
@@ -224,13 +227,13 @@ internal sealed record FetchState
     private static FetchDecision.Refuse Refuse(string code, string message) => new(new Refusal(code, message));
 }
 
-/// <summary>The authorizations as they are written into a snapshot.</summary>
+/// <summary>A snapshot of the authorizations of paid fetches.</summary>
 internal sealed record FetchSnapshot(IReadOnlyList<Authorization> Authorizations)
 {
-    /// <summary>Of a state.</summary>
+    /// <summary>Creates a snapshot from a state.</summary>
     public static FetchSnapshot Of(FetchState state) => new([.. state.Calls.Values.SelectMany(c => c)]);
 
-    /// <summary>The state.</summary>
+    /// <summary>Restores the state from the snapshot.</summary>
     public FetchState ToState() =>
         new()
         {

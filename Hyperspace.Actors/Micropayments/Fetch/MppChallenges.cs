@@ -12,12 +12,12 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>
-/// The payer's side of MPP <c>evm/charge</c> and <c>stripe/charge</c> (draft-httpauth-payment-00): challenges of
-/// <c>WWW-Authenticate: Payment</c> and the credential that answers one.
+/// Implements the payer's side of MPP <c>evm/charge</c> and <c>stripe/charge</c> (draft-httpauth-payment-00): parses <c>WWW-Authenticate: Payment</c>
+/// challenges and creates credentials for them.
 /// </summary>
 internal static class MppChallenges
 {
-    /// <summary>What a payer that speaks this wire says in <c>Accept-Payment</c>.</summary>
+    /// <summary>The <c>Accept-Payment</c> header value that lists the supported payment methods.</summary>
     public const string Accepted = $"{Evm}, {Stripe};q=0.5";
 
     private const string Evm = "evm/charge";
@@ -29,33 +29,35 @@ internal static class MppChallenges
 
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
-    // The parts of a challenge that its credential echoes, in the draft's order.
+    // The challenge parameters that a credential echoes, in the order that the draft defines.
     private static readonly string[] Echoed = ["id", "realm", "method", "intent", "description", "digest", "expires", "header", "opaque"];
 
-    /// <summary>The parameters of each challenge of the scheme, in order; other schemes are passed over.</summary>
-    /// <exception cref="FormatException">A header that does not parse.</exception>
+    /// <summary>Returns the parameters of each <c>Payment</c> challenge, in order. Challenges of other schemes are skipped.</summary>
+    /// <exception cref="FormatException">A header cannot be parsed.</exception>
     public static IEnumerable<IReadOnlyDictionary<string, string>> Parse(IEnumerable<string> headers) => headers.SelectMany(Parse);
 
-    /// <summary>What a challenge asks for.</summary>
-    /// <param name="challenge">Its parameters.</param>
-    /// <param name="body">The request's body, which the challenge may be bound to.</param>
-    /// <param name="now">The time.</param>
-    /// <exception cref="FormatException">It is not one of <c>evm/charge</c> by authorization or of <c>stripe/charge</c> by card, or not sound.</exception>
+    /// <summary>Converts a challenge to a payment offer.</summary>
+    /// <param name="challenge">The challenge's parameters.</param>
+    /// <param name="body">The request body, to which the challenge may be bound.</param>
+    /// <param name="now">The current time.</param>
+    /// <exception cref="FormatException">
+    /// The challenge is invalid, or is neither <c>evm/charge</c> with an authorization nor <c>stripe/charge</c> with a card.
+    /// </exception>
     public static PaymentOffer Read(IReadOnlyDictionary<string, string> challenge, ReadOnlySpan<byte> body, DateTimeOffset now)
     {
         var method = Required(challenge, "method") + "/" + Required(challenge, "intent");
         if (method is not (Evm or Stripe))
         {
-            throw new FormatException($"The server takes '{PaymentOffer.Short(method)}'; this peer pays by {Evm}, {Stripe}, or x402's exact.");
+            throw new FormatException($"The server accepts '{PaymentOffer.Short(method)}', but this peer supports only {Evm}, {Stripe} and x402 exact.");
         }
 
-        // RFC 9530 has colons about the digest, which mppx leaves out.
+        // RFC 9530 wraps the digest in colons, which mppx omits.
         if (
             challenge.TryGetValue("digest", out var digest)
             && digest.Replace(":", "", StringComparison.Ordinal) != "sha-256=" + Convert.ToBase64String(SHA256.HashData(body))
         )
         {
-            throw new FormatException("The challenge is for another body than the request's.");
+            throw new FormatException("The challenge's digest does not match the request body.");
         }
 
         using var request = Request(Required(challenge, "request"));
@@ -63,7 +65,7 @@ internal static class MppChallenges
         return method == Evm ? ReadToken(challenge, request.RootElement, end, now) : ReadStripe(challenge, request.RootElement, end, now);
     }
 
-    /// <summary>The token in a credential that <see cref="StripeOffer.Credential"/> has made.</summary>
+    /// <summary>Extracts the Shared Payment Token from a credential that <see cref="StripeOffer.Credential"/> created.</summary>
     public static string TokenOf(string credential) =>
         StrictJson.ParseNode(Base64Url.DecodeFromChars(credential.AsSpan(MppChallenge.Scheme.Length + 1)))!["payload"]!["spt"]!.GetValue<string>();
 
@@ -75,12 +77,12 @@ internal static class MppChallenges
             && !(types.ValueKind == JsonValueKind.Array && types.EnumerateArray().Any(t => t.ValueEquals("authorization")))
         )
         {
-            throw new FormatException("Credentials of type 'authorization' are not accepted.");
+            throw new FormatException("The server does not accept credentials of type 'authorization'.");
         }
 
         if (details.TryGetProperty("splits", out var splits) && !(splits.ValueKind == JsonValueKind.Array && splits.GetArrayLength() == 0))
         {
-            throw new FormatException("Payments that are split are not made.");
+            throw new FormatException("Split payments are not supported.");
         }
 
         if (
@@ -88,13 +90,13 @@ internal static class MppChallenges
             && !(decimals.ValueKind == JsonValueKind.Number && decimals.TryGetInt32(out var count) && count == PaymentOffer.Decimals)
         )
         {
-            throw new FormatException("Only tokens with 6 decimals are paid in.");
+            throw new FormatException("Only tokens with 6 decimals are supported.");
         }
 
         var (id, realm, header) = (Required(challenge, "id"), Required(challenge, "realm"), HeaderOf(challenge));
         return new TokenOffer(
             PaymentOffer.Mpp,
-            Member(details, "chainId", JsonValueKind.Number).TryGetUInt64(out var chainId) ? chainId : throw new FormatException("The chain id is none."),
+            Member(details, "chainId", JsonValueKind.Number).TryGetUInt64(out var chainId) ? chainId : throw new FormatException("The challenge's chain ID is invalid."),
             PaymentOffer.ReadAddress(Member(request, "currency", JsonValueKind.String).GetString()!),
             PaymentOffer.ReadAddress(Member(request, "recipient", JsonValueKind.String).GetString()!),
             PaymentOffer.ReadUnits(Member(request, "amount", JsonValueKind.String).GetString()!),
@@ -111,26 +113,26 @@ internal static class MppChallenges
     {
         if (Member(request, "currency", JsonValueKind.String).GetString()!.ToUpperInvariant() is var currency && currency != "USD")
         {
-            throw new FormatException($"The server charges cards in '{PaymentOffer.Short(currency)}'; this peer pays by card in USD only.");
+            throw new FormatException($"The server charges cards in '{PaymentOffer.Short(currency)}', but this peer supports card payments only in USD.");
         }
 
         var details = Member(request, "methodDetails", JsonValueKind.Object);
         if (!Member(details, "paymentMethodTypes", JsonValueKind.Array).EnumerateArray().Any(type => type.ValueEquals("card")))
         {
-            throw new FormatException("The server takes payments by Stripe, but not by card.");
+            throw new FormatException("The server accepts Stripe payments, but not by card.");
         }
 
         var seller = Member(details, "networkId", JsonValueKind.String).GetString()!;
         if (seller.Length is 0 or > MaxSeller || !seller.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
         {
-            throw new FormatException($"'{PaymentOffer.Short(seller)}' names no seller at Stripe.");
+            throw new FormatException($"'{PaymentOffer.Short(seller)}' is not a valid Stripe seller ID.");
         }
 
         var cents = PaymentOffer.ReadUnits(Member(request, "amount", JsonValueKind.String).GetString()!);
         var reference = request.TryGetProperty("externalId", out var id) && id.ValueKind == JsonValueKind.String ? id.GetString() : null;
         return new StripeOffer(
             seller,
-            cents <= Amount.MaxMicroUnits / StripeOffer.MicroPerCent ? cents : throw new FormatException($"{cents} cents are more than can be paid."),
+            cents <= Amount.MaxMicroUnits / StripeOffer.MicroPerCent ? cents : throw new FormatException($"The price of {cents} cents exceeds the maximum amount."),
             PaymentOffer.ReadEnd(end < now + PaymentOffer.MaxValidity ? end : now + PaymentOffer.MaxValidity, now),
             EvmCharge.NonceOf(Required(challenge, "id"), Required(challenge, "realm")),
             HeaderOf(challenge),
@@ -138,18 +140,18 @@ internal static class MppChallenges
         );
     }
 
-    // Servers that run mppx since 0.13 want another nonce than the draft's, and are known by what they put into each challenge.
+    // Servers that run mppx 0.13 or later require a different nonce than the draft does. They are identified by a marker in each challenge.
     private static bool IsOfNewMppx(IReadOnlyDictionary<string, string> challenge) =>
         challenge.TryGetValue("opaque", out var opaque) && CanonicalJson.FromBase64Url(opaque)?.ContainsKey("_mppx_nonce") == true;
 
-    /// <summary>The header that carries the credential.</summary>
-    /// <exception cref="FormatException">One that is not for credentials.</exception>
+    /// <summary>Returns the name of the header that carries the credential.</summary>
+    /// <exception cref="FormatException">The challenge specifies a header that cannot be used for credentials.</exception>
     private static string HeaderOf(IReadOnlyDictionary<string, string> challenge)
     {
         var header = challenge.GetValueOrDefault("header", "Authorization");
         return header.Equals("Authorization", StringComparison.OrdinalIgnoreCase) || !RequestHeaders.IsReserved(header)
             ? header
-            : throw new FormatException($"A credential cannot travel in '{PaymentOffer.Short(header)}'.");
+            : throw new FormatException($"A credential cannot be sent in the '{PaymentOffer.Short(header)}' header.");
     }
 
     private static string Credential(IReadOnlyDictionary<string, string> challenge, JsonObject payload, string? source)
@@ -197,25 +199,25 @@ internal static class MppChallenges
         }
         catch (JsonException)
         {
-            throw new FormatException("The challenge's request is no JSON.");
+            throw new FormatException("The challenge's request is not valid JSON.");
         }
     }
 
     private static DateTimeOffset Time(string text) =>
         DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time)
             ? time
-            : throw new FormatException("The challenge's expiry is no time.");
+            : throw new FormatException("The challenge's expiry is not a valid timestamp.");
 
     private static string Required(IReadOnlyDictionary<string, string> challenge, string name) =>
-        challenge.TryGetValue(name, out var value) && value.Length > 0 ? value : throw new FormatException($"The challenge has no '{name}'.");
+        challenge.TryGetValue(name, out var value) && value.Length > 0 ? value : throw new FormatException($"The challenge is missing '{name}'.");
 
     private static JsonElement Member(JsonElement json, string name, JsonValueKind kind) =>
         json.TryGetProperty(name, out var value) && value.ValueKind == kind
             ? value
-            : throw new FormatException($"The challenge's request has no '{name}', or not as it should be.");
+            : throw new FormatException($"'{name}' in the challenge's request is missing or has the wrong type.");
 
     private static IReadOnlyList<IReadOnlyDictionary<string, string>> Parse(string header) =>
         header.Length <= MaxHeader
             ? AuthParams.Read(header, MppChallenge.Scheme)
-            : throw new FormatException($"WWW-Authenticate has more than {MaxHeader} characters.");
+            : throw new FormatException($"The WWW-Authenticate header exceeds {MaxHeader} characters.");
 }

@@ -4,24 +4,24 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>Which offer of a 402 answer is taken.</summary>
+/// <summary>Selects the offer to pay from a 402 response.</summary>
 internal static class Offers
 {
     private const string NoStripe =
-        "The server charges cards by Stripe, and this peer has no card. Give it the settings stripe-key (HYPERSPACE_STRIPE_KEY), the secret key of your "
-        + "Stripe account, and stripe-payment-method (HYPERSPACE_STRIPE_PAYMENT_METHOD), a card of it, and start it again.";
+        "The server charges cards through Stripe, but this peer has no card configured. Set stripe-key (HYPERSPACE_STRIPE_KEY) to your Stripe "
+            + "secret key and stripe-payment-method (HYPERSPACE_STRIPE_PAYMENT_METHOD) to a card in that account, and restart the peer.";
 
     /// <summary>
-    /// The first sound offer in a configured token of the price's currency for at most that price, MPP before x402, and after both a charge of
-    /// the configured card; a refusal that says why each is none otherwise.
+    /// Selects the first valid offer that uses a configured token in the requested currency and is within the maximum price. MPP offers are preferred, then
+    /// x402 offers, then card charges. If no offer qualifies, returns a refusal with the reason for each.
     /// </summary>
-    /// <param name="answer">The 402 answer.</param>
-    /// <param name="body">The request's body.</param>
-    /// <param name="maxPrice">Most that may be paid.</param>
+    /// <param name="answer">The 402 response.</param>
+    /// <param name="body">The request body.</param>
+    /// <param name="maxPrice">The maximum amount to pay.</param>
     /// <param name="chains">The configured chains.</param>
     /// <param name="hasStripe">Whether a Stripe account is configured.</param>
-    /// <param name="withAuthorization">Whether the request has an <c>Authorization</c> of the caller's, so that no credential can take its place.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="withAuthorization">Whether the caller already set the <c>Authorization</c> header, which then cannot carry a payment credential.</param>
+    /// <param name="now">The current time.</param>
     public static (PaymentOffer? Offer, ChainOptions? Chain, Refusal? Refusal) Choose(
         HttpAnswer answer,
         byte[] body,
@@ -40,7 +40,7 @@ internal static class Offers
             var reason =
                 offer is TokenOffer token ? WhyNot(token, chain, maxPrice.Currency)
                 : !hasStripe ? NoStripe
-                : maxPrice.Currency.Code is not ("USDC" or "USD") ? $"It is paid in USD, not in {maxPrice.Currency}."
+                : maxPrice.Currency.Code is not ("USDC" or "USD") ? $"The price is in USD, not {maxPrice.Currency}."
                 : null;
             if (reason is null && offer.Micro <= maxPrice.MicroUnits)
             {
@@ -48,23 +48,23 @@ internal static class Offers
             }
 
             tooDear |= reason is null;
-            reasons.Add(reason ?? $"{new Amount(offer.Micro, maxPrice.Currency)} is asked for, and at most {maxPrice} is allowed.");
+            reasons.Add(reason ?? $"The price is {new Amount(offer.Micro, maxPrice.Currency)}, which exceeds the maximum of {maxPrice}.");
         }
 
-        var why = reasons.Count > 0 ? string.Join(' ', reasons.Distinct().Take(8)) : "It carries neither an MPP nor an x402 offer.";
+        var why = reasons.Count > 0 ? string.Join(' ', reasons.Distinct().Take(8)) : "The response contains no MPP or x402 offer.";
         return (
             null,
             null,
-            new Refusal(ErrorCodes.PaymentRequired, $"The server wants to be paid. {why} {(tooDear ? "Allow more to pay it." : "Nothing was signed.")}")
+            new Refusal(ErrorCodes.PaymentRequired, $"The server requires payment. {why} {(tooDear ? "Increase the maximum price to pay." : "Nothing was signed.")}")
         );
     }
 
     private static string? WhyNot(TokenOffer offer, ChainOptions? chain, Currency currency) =>
         chain is null ? $"Chain {offer.ChainId} is not configured."
-        : !chain.Token.Address.Span.SequenceEqual(offer.Token) ? $"The token {Evm.Hex.Of(offer.Token)} is not the one configured for chain {offer.ChainId}."
-        : offer.TokenName is { } name && name != chain.Token.Name ? "The token's name is not the configured one."
-        : offer.TokenVersion is { } version && version != chain.Token.Version ? "The token's version is not the configured one."
-        : chain.Token.Currency != currency.Code ? $"It is paid in {chain.Token.Currency}, not in {currency}."
+        : !chain.Token.Address.Span.SequenceEqual(offer.Token) ? $"Token {Evm.Hex.Of(offer.Token)} is not the configured token for chain {offer.ChainId}."
+        : offer.TokenName is { } name && name != chain.Token.Name ? "The token's name does not match the configured name."
+        : offer.TokenVersion is { } version && version != chain.Token.Version ? "The token's version does not match the configured version."
+        : chain.Token.Currency != currency.Code ? $"The price is in {chain.Token.Currency}, not {currency}."
         : null;
 
     private static List<PaymentOffer> Read(HttpAnswer answer, byte[] body, bool withAuthorization, DateTimeOffset now, List<string> reasons)
@@ -76,7 +76,7 @@ internal static class Offers
             {
                 if (withAuthorization && !challenge.ContainsKey("header"))
                 {
-                    reasons.Add("MPP pays in the header Authorization, which the request has already.");
+                    reasons.Add("MPP needs the Authorization header for its credential, but the request already uses that header.");
                 }
                 else
                 {
@@ -117,7 +117,7 @@ internal static class Offers
         }
         catch (InvalidOperationException)
         {
-            reasons.Add("A string of the offer has half a surrogate pair.");
+            reasons.Add("The offer contains an invalid string, such as one with an unpaired surrogate.");
         }
     }
 }

@@ -5,69 +5,69 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>One way in which a 402 answer lets itself be paid.</summary>
-/// <param name="Wire"><see cref="Mpp"/>, <see cref="X402"/> or <see cref="Stripe"/>.</param>
-/// <param name="ChainId">EIP-155 id; 0 when Stripe moves the money.</param>
-/// <param name="Token">The token's contract: 20 bytes; none when Stripe moves the money.</param>
-/// <param name="Payee">An address (20 bytes, not all zero), or the UTF-8 of what names a seller at Stripe.</param>
-/// <param name="Micro">Micro-units of a configured token's currency, or of USD.</param>
-/// <param name="ValidBefore">Unix seconds at which the authorization ends.</param>
+/// <summary>A payment option from a 402 response.</summary>
+/// <param name="Wire">The payment protocol: <see cref="Mpp"/>, <see cref="X402"/> or <see cref="Stripe"/>.</param>
+/// <param name="ChainId">The EIP-155 chain ID, or 0 for a Stripe payment.</param>
+/// <param name="Token">The 20-byte address of the token contract, or empty for a Stripe payment.</param>
+/// <param name="Payee">The recipient: a nonzero 20-byte address, or a Stripe seller ID in UTF-8.</param>
+/// <param name="Micro">The price, in micro-units of a configured token's currency or of USD.</param>
+/// <param name="ValidBefore">The expiry time of the authorization, in Unix seconds.</param>
 internal abstract record PaymentOffer(string Wire, ulong ChainId, byte[] Token, byte[] Payee, ulong Micro, ulong ValidBefore)
 {
-    /// <summary>MPP <c>evm/charge</c>.</summary>
+    /// <summary>The protocol name for MPP <c>evm/charge</c>.</summary>
     public const string Mpp = "mpp";
 
-    /// <summary>x402 version 2, <c>exact</c>.</summary>
+    /// <summary>The protocol name for x402 version 2 with the <c>exact</c> scheme.</summary>
     public const string X402 = "x402";
 
-    /// <summary>MPP <c>stripe/charge</c>.</summary>
+    /// <summary>The protocol name for MPP <c>stripe/charge</c>.</summary>
     public const string Stripe = "stripe";
 
-    /// <summary>The longest that an authorization may be good for.</summary>
+    /// <summary>The maximum validity period of an authorization.</summary>
     public static readonly TimeSpan MaxValidity = TimeSpan.FromHours(1);
 
-    /// <summary>How many decimals the token's units have.</summary>
+    /// <summary>The number of decimals that a supported token has.</summary>
     public const int Decimals = 6;
 
-    /// <summary>Reads token units: decimal digits without sign, leading zeros, point or exponent; more than 0 and at most 2^53 − 1.</summary>
-    /// <exception cref="FormatException">Something else.</exception>
+    /// <summary>Parses an amount in token units, from 1 to 2^53 − 1. The string must contain only decimal digits, without leading zeros.</summary>
+    /// <exception cref="FormatException">The string is not a valid amount.</exception>
     public static ulong ReadUnits(string text) =>
         text.Length is > 0 and <= 16
         && text[0] is >= '1' and <= '9'
         && ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var units)
         && units <= Amount.MaxMicroUnits
             ? units
-            : throw new FormatException($"'{Short(text)}' is not an amount in token units.");
+            : throw new FormatException($"'{Short(text)}' is not a valid amount in token units.");
 
-    /// <summary>Reads an address that is not zero.</summary>
-    /// <exception cref="FormatException">Something else.</exception>
+    /// <summary>Parses a nonzero address.</summary>
+    /// <exception cref="FormatException">The string is not a valid address or is the zero address.</exception>
     public static byte[] ReadAddress(string text) =>
         Hex.TryParseAddress(text, out var address) && address.AsSpan().ContainsAnyExcept((byte)0)
             ? address
-            : throw new FormatException($"'{Short(text)}' is not an address, or the zero one.");
+            : throw new FormatException($"'{Short(text)}' is not a valid nonzero address.");
 
-    /// <summary>When an authorization ends: Unix seconds.</summary>
-    /// <exception cref="FormatException">It has ended, or is good for more than <see cref="MaxValidity"/>.</exception>
+    /// <summary>Validates an authorization's expiry time and returns it in Unix seconds.</summary>
+    /// <exception cref="FormatException">The time is in the past or is more than <see cref="MaxValidity"/> in the future.</exception>
     public static ulong ReadEnd(DateTimeOffset end, DateTimeOffset now) =>
         end <= now ? throw new FormatException("The offer has expired.")
-        : end - now > MaxValidity ? throw new FormatException($"The authorization would be good for more than {MaxValidity.TotalMinutes} minutes.")
+        : end - now > MaxValidity ? throw new FormatException($"The authorization would be valid for longer than the maximum of {MaxValidity.TotalMinutes} minutes.")
         : (ulong)end.ToUnixTimeSeconds();
 
-    /// <summary>What came from outside, short enough to be told.</summary>
+    /// <summary>Truncates an untrusted string for use in an error message.</summary>
     public static string Short(string text) => text.Length <= 80 ? text : text[..80] + "…";
 }
 
-/// <summary>An offer that takes an EIP-3009 authorization, by one of two wires.</summary>
-/// <param name="Wire"><see cref="PaymentOffer.Mpp"/> or <see cref="PaymentOffer.X402"/>.</param>
-/// <param name="ChainId">EIP-155 id.</param>
-/// <param name="Token">The token's contract: 20 bytes.</param>
-/// <param name="Payee">20 bytes, not all zero.</param>
-/// <param name="Micro">Token units; the configured tokens have 6 decimals.</param>
-/// <param name="ValidBefore">Unix seconds at which the authorization ends.</param>
-/// <param name="TokenName">The token's EIP-712 domain name, when the offer tells it.</param>
-/// <param name="TokenVersion">Its version, when the offer tells it.</param>
-/// <param name="Nonce">What the wire wants for a nonce (32 bytes); null: random.</param>
-/// <param name="Credential">Makes the header that pays: its name and value, from the authorization and its 65-byte signature.</param>
+/// <summary>An MPP or x402 offer that is paid with an EIP-3009 authorization.</summary>
+/// <param name="Wire">The payment protocol: <see cref="PaymentOffer.Mpp"/> or <see cref="PaymentOffer.X402"/>.</param>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Token">The 20-byte address of the token contract.</param>
+/// <param name="Payee">The recipient's nonzero 20-byte address.</param>
+/// <param name="Micro">The price, in token units. All configured tokens have 6 decimals.</param>
+/// <param name="ValidBefore">The expiry time of the authorization, in Unix seconds.</param>
+/// <param name="TokenName">The token's EIP-712 domain name, or null if the offer does not specify it.</param>
+/// <param name="TokenVersion">The token's EIP-712 domain version, or null if the offer does not specify it.</param>
+/// <param name="Nonce">The 32-byte nonce that the protocol requires, or null to use a random nonce.</param>
+/// <param name="Credential">A function that creates the payment header's name and value from the authorization and its 65-byte signature.</param>
 internal sealed record TokenOffer(
     string Wire,
     ulong ChainId,
@@ -81,16 +81,16 @@ internal sealed record TokenOffer(
     Func<TransferAuthorization, byte[], (string Header, string Value)> Credential
 ) : PaymentOffer(Wire, ChainId, Token, Payee, Micro, ValidBefore);
 
-/// <summary>An offer that takes a Shared Payment Token of Stripe, in USD.</summary>
-/// <param name="Seller">What names the seller at Stripe.</param>
-/// <param name="Cents">How much.</param>
-/// <param name="ValidBefore">Unix seconds at which the token ends.</param>
-/// <param name="Nonce">32 bytes that no other challenge has.</param>
-/// <param name="Header">Name of the header that pays.</param>
-/// <param name="Credential">Makes its value from the token.</param>
+/// <summary>An offer in USD that is paid with a Stripe Shared Payment Token.</summary>
+/// <param name="Seller">The seller's Stripe ID.</param>
+/// <param name="Cents">The price, in US cents.</param>
+/// <param name="ValidBefore">The expiry time of the token, in Unix seconds.</param>
+/// <param name="Nonce">A 32-byte value that uniquely identifies the challenge.</param>
+/// <param name="Header">The name of the payment header.</param>
+/// <param name="Credential">A function that creates the payment header's value from the token.</param>
 internal sealed record StripeOffer(string Seller, ulong Cents, ulong ValidBefore, byte[] Nonce, string Header, Func<string, string> Credential)
     : PaymentOffer(Stripe, 0, [], Encoding.UTF8.GetBytes(Seller), Cents * MicroPerCent, ValidBefore)
 {
-    /// <summary>Micro-USD.</summary>
+    /// <summary>The number of micro-USD in one cent.</summary>
     public const ulong MicroPerCent = 10_000;
 }

@@ -6,19 +6,21 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>What an answer says of the payment that its request carried.</summary>
-/// <param name="IsPaid">It was taken: a receipt says so, or the server served.</param>
-/// <param name="IsRefused">It was not: 402 without a receipt, or a failure whose receipt says that nothing was charged.</param>
-/// <param name="Reference">The receipt's reference, as a transaction's hash.</param>
+/// <summary>The outcome of a payment, as reported by the server's HTTP response.</summary>
+/// <param name="IsPaid">Whether the payment was accepted, as shown by a receipt or a successful response.</param>
+/// <param name="IsRefused">
+/// Whether the payment was rejected, as shown by a 402 without a receipt or by an error response whose receipt reports no charge.
+/// </param>
+/// <param name="Reference">The receipt's payment reference, such as a transaction hash.</param>
 internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Reference)
 {
-    /// <summary>It held, and was given back, as what it was for failed; an answer that says so is good whenever it comes.</summary>
+    /// <summary>Whether the payment was valid but was refunded because the tool failed. This outcome is reliable even in the response to a resend.</summary>
     public bool IsGivenBack { get; init; }
 
     private const int MaxReference = 256;
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
-    /// <summary>Reads <c>Payment-Receipt</c> (MPP), <c>PAYMENT-RESPONSE</c> (x402) and the status.</summary>
+    /// <summary>Determines the outcome from the <c>Payment-Receipt</c> (MPP) and <c>PAYMENT-RESPONSE</c> (x402) headers and the status code.</summary>
     public static PaymentVerdict Of(HttpAnswer answer)
     {
         var mpp = Receipt(answer, "payment-receipt", text => Base64Url.DecodeFromChars(text));
@@ -43,7 +45,7 @@ internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Refer
         }
         catch (Exception e) when (e is FormatException or JsonException)
         {
-            // A receipt that cannot be read says nothing; the status does.
+            // Ignore an unreadable receipt and rely on the status code.
             return null;
         }
     }

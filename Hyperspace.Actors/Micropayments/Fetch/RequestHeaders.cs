@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>Which headers a caller may set on a request that may be paid for.</summary>
+/// <summary>Validates the headers that a caller sets on a paid fetch.</summary>
 internal static class RequestHeaders
 {
     private const int MaxHeaders = 64;
@@ -30,15 +30,15 @@ internal static class RequestHeaders
         "X-PAYMENT",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>True for a name that is no header's, and for headers that belong to the connection or to payments.</summary>
+    /// <summary>Returns whether a header name is invalid or is reserved for connection management or payments.</summary>
     public static bool IsReserved(string name) =>
         Reserved.Contains(name) || name.Length is 0 or > 128 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 
-    /// <summary>Why these headers are not sent; null when they are.</summary>
+    /// <summary>Returns an error message if the headers are not allowed, or null if they are valid.</summary>
     public static string? WhyNot(IReadOnlyDictionary<string, string> headers) =>
         headers.Count > MaxHeaders || headers.Sum(h => h.Key.Length + h.Value.Length) > MaxCharacters
-            ? $"A request has at most {MaxHeaders} headers with {MaxCharacters} characters."
-        : headers.Keys.FirstOrDefault(IsReserved) is { } reserved ? $"The header '{PaymentOffer.Short(reserved)}' is not the caller's to set."
-        : headers.Values.Any(v => v.Any(char.IsControl)) ? "A header's value has no control characters."
+            ? $"A request can have at most {MaxHeaders} headers, with a total of {MaxCharacters} characters."
+        : headers.Keys.FirstOrDefault(IsReserved) is { } reserved ? $"The header '{PaymentOffer.Short(reserved)}' is reserved or has an invalid name."
+        : headers.Values.Any(v => v.Any(char.IsControl)) ? "Header values must not contain control characters."
         : null;
 }

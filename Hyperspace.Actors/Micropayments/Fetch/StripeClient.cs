@@ -9,12 +9,12 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>
-/// The payer's side of Stripe's API for Shared Payment Tokens: has them made, asks what became of them, and revokes them. A live key issues them to the
-/// seller; a key of a sandbox has a helper of Stripe's grant them.
+/// Creates, queries and revokes Stripe Shared Payment Tokens on behalf of the payer. With a live key, tokens are issued to the seller. With a sandbox key, they
+/// are granted through Stripe's test helper.
 /// </summary>
 internal sealed class StripeClient : IDisposable
 {
-    // The tokens are in preview, and only versions of the API that are, too, know them.
+    // Shared Payment Tokens are a preview feature that only preview API versions support.
     private const string ApiVersion = "2026-07-29.preview";
     private const int MaxAnswerBytes = 256 * 1024;
     private const int MaxErrorText = 300;
@@ -36,11 +36,11 @@ internal sealed class StripeClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Has a token made over exactly what is offered, until the offer ends.</summary>
-    /// <param name="offer">What is offered.</param>
-    /// <param name="idempotencyKey">However often Stripe hears it, it makes one token.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="HttpRequestException">There is none; the message says why.</exception>
+    /// <summary>Creates a token that is limited to the offer's exact amount and expiry time.</summary>
+    /// <param name="offer">The offer to pay.</param>
+    /// <param name="idempotencyKey">The Stripe idempotency key. Repeated requests with the same key create only one token.</param>
+    /// <param name="cancellationToken">A token that cancels the request.</param>
+    /// <exception cref="HttpRequestException">No token was created. The message contains the reason.</exception>
     public async Task<string> MintAsync(StripeOffer offer, string idempotencyKey, CancellationToken cancellationToken)
     {
         var form = new Dictionary<string, string>
@@ -65,16 +65,18 @@ internal sealed class StripeClient : IDisposable
         };
         var token = await AskAsync(request, cancellationToken).ConfigureAwait(false);
         return token["status"]?.ToString() == "requires_action"
-                ? throw new HttpRequestException("Stripe wants the card's owner to confirm it first, as with 3-D Secure.")
+                ? throw new HttpRequestException("Stripe requires confirmation from the cardholder, such as 3-D Secure.")
             : token["id"]?.ToString() is { Length: > 0 and <= 255 } id && id.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') ? id
-            : throw new HttpRequestException("Stripe's answer has no token.");
+            : throw new HttpRequestException("Stripe's response does not contain a token.");
     }
 
-    /// <summary>What became of an authorization that is open; null: nothing yet. A token that its server has refused is revoked.</summary>
-    /// <param name="authorization">One that pays by Stripe, and has its token.</param>
-    /// <param name="hasEnded">Whether its token can be used no more, by the clock.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="HttpRequestException">Stripe does not tell; the message says why.</exception>
+    /// <summary>
+    /// Returns the outcome of an unresolved authorization, or null if there is none yet. If the server rejected the token, this method revokes it.
+    /// </summary>
+    /// <param name="authorization">A Stripe authorization whose token has been created.</param>
+    /// <param name="hasEnded">Whether the token has expired, according to the local clock.</param>
+    /// <param name="cancellationToken">A token that cancels the request.</param>
+    /// <exception cref="HttpRequestException">The request to Stripe failed. The message contains the reason.</exception>
     public async Task<IFetchEvent?> FateAsync(Authorization authorization, bool hasEnded, CancellationToken cancellationToken)
     {
         var signed = authorization.Signed;
@@ -95,7 +97,7 @@ internal sealed class StripeClient : IDisposable
             : null;
     }
 
-    // A seller may also take the card's credentials elsewhere ("resolved"): what it took there Stripe does not know, so it counts as all.
+    // A seller can also charge the card outside Stripe ("resolved"). Stripe has no record of that amount, so assume the full amount was charged.
     private static bool IsUsed(JsonObject token) =>
         token["deactivated_reason"]?.ToString() is "consumed" or "resolved"
         || (token["usage_details"]?["amount_captured"]?["value"] is JsonValue captured && !(captured.TryGetValue<long>(out var cents) && cents == 0));
@@ -113,7 +115,7 @@ internal sealed class StripeClient : IDisposable
         }
         catch (JsonException)
         {
-            throw new HttpRequestException($"Stripe answered {(int)response.StatusCode} and no JSON.", null, response.StatusCode);
+            throw new HttpRequestException($"Stripe returned HTTP {(int)response.StatusCode} without a JSON body.", null, response.StatusCode);
         }
 
         if (response.IsSuccessStatusCode && answer is not null)
@@ -123,7 +125,7 @@ internal sealed class StripeClient : IDisposable
 
         var why = (answer?["error"] as JsonObject)?["message"]?.ToString().Replace(_options.SecretKey, "***", StringComparison.Ordinal);
         throw new HttpRequestException(
-            $"Stripe answered {(int)response.StatusCode}: {CutText.ToLength(why ?? "no reason", MaxErrorText)}",
+            $"Stripe returned HTTP {(int)response.StatusCode}: {CutText.ToLength(why ?? "no reason", MaxErrorText)}",
             null,
             response.StatusCode
         );

@@ -4,16 +4,19 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>For each session its last fetch whose server wants to be paid and was not. In memory only: requests carry the user's credentials.</summary>
+/// <summary>
+/// Tracks each session's last fetch that required payment and was not paid. The data is kept only in memory, because requests can contain the user's
+/// credentials.
+/// </summary>
 internal sealed class UnpaidFetches
 {
     private readonly OrderedDictionary<SessionId, FetchCommands.Fetch> _last = [];
     private readonly OrderedDictionary<(SessionId, string), FetchCommands.Fetch> _settled = [];
 
-    /// <summary>Notes how a fetch ended.</summary>
-    /// <param name="fetch">The fetch.</param>
-    /// <param name="isAskedToPay">Whether its server has asked to be paid this time.</param>
-    /// <param name="reply">What its caller is told.</param>
+    /// <summary>Records the result of a fetch.</summary>
+    /// <param name="fetch">The fetch command.</param>
+    /// <param name="isAskedToPay">Whether the server requested payment in this attempt.</param>
+    /// <param name="reply">The reply that is returned to the caller.</param>
     public void Note(FetchCommands.Fetch fetch, bool isAskedToPay, object reply)
     {
         var isOwed = reply is FetchResponse { Payment: FetchPayment.Refused } or Refusal { Code: not ErrorCodes.AlreadyServed };
@@ -33,9 +36,9 @@ internal sealed class UnpaidFetches
         }
     }
 
-    /// <summary>The fetch, or a refusal that says what to do.</summary>
-    /// <param name="session">Whose it is.</param>
-    /// <param name="key">Who asks: the same again gets the same one, paid or not.</param>
+    /// <summary>Returns a session's last unpaid fetch, or a refusal if there is none.</summary>
+    /// <param name="session">The session that made the fetch.</param>
+    /// <param name="key">The caller's idempotency key. The same key always returns the same fetch, even after it is paid.</param>
     public object Find(SessionId session, string key)
     {
         if (_settled.TryGetValue((session, key), out var known))
@@ -47,7 +50,7 @@ internal sealed class UnpaidFetches
         {
             return new Refusal(
                 ErrorCodes.NotFound,
-                $"The session '{session}' has left no server unpaid since this peer started. Say with 'url' what is to be paid."
+                $"Session '{session}' has had no unpaid request since this peer started. Pass 'url' to specify the resource to pay for."
             );
         }
 

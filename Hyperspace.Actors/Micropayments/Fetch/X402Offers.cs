@@ -8,18 +8,18 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
 /// <summary>
-/// The payer's side of x402 version 2, scheme <c>exact</c>: offers of <c>PAYMENT-REQUIRED</c> and the <c>PAYMENT-SIGNATURE</c> that takes
-/// one.
+/// Implements the payer's side of x402 version 2 with the <c>exact</c> scheme: parses the offers in <c>PAYMENT-REQUIRED</c> and creates the
+/// <c>PAYMENT-SIGNATURE</c> header.
 /// </summary>
 internal static class X402Offers
 {
-    /// <summary>The header that carries the offers: base64 of JSON.</summary>
+    /// <summary>The name of the header that carries the offers as base64-encoded JSON.</summary>
     public const string RequiredHeader = "PAYMENT-REQUIRED";
 
-    /// <summary>The header that pays.</summary>
+    /// <summary>The name of the header that carries the payment.</summary>
     public const string SignatureHeader = "PAYMENT-SIGNATURE";
 
-    /// <summary>The header that tells what became of the payment.</summary>
+    /// <summary>The name of the header that reports the payment's outcome.</summary>
     public const string ResponseHeader = "PAYMENT-RESPONSE";
 
     private const int MaxHeader = 32 * 1024;
@@ -27,8 +27,8 @@ internal static class X402Offers
     private const string NetworkPrefix = "eip155:";
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
-    /// <summary>What each entry of <c>accepts</c> offers; an entry that is none of ours is the reason why not.</summary>
-    /// <exception cref="FormatException">The header is none of version 2.</exception>
+    /// <summary>Parses each entry of <c>accepts</c> and returns either its offer or the reason that it is unsupported.</summary>
+    /// <exception cref="FormatException">The header is not a valid x402 version 2 header.</exception>
     public static IEnumerable<(PaymentOffer? Offer, string? Reason)> Read(string header, DateTimeOffset now)
     {
         var required = Decode(header);
@@ -39,7 +39,7 @@ internal static class X402Offers
             || required["accepts"] is not JsonArray { Count: <= MaxOffers } accepts
         )
         {
-            throw new FormatException($"{RequiredHeader} is not of x402 version 2.");
+            throw new FormatException($"{RequiredHeader} is not a valid x402 version 2 header.");
         }
 
         return
@@ -48,7 +48,7 @@ internal static class X402Offers
             {
                 try
                 {
-                    return ((PaymentOffer?)Read(required, accepted as JsonObject ?? throw new FormatException("An offer is no object."), now), (string?)null);
+                    return ((PaymentOffer?)Read(required, accepted as JsonObject ?? throw new FormatException("An offer is not a JSON object."), now), (string?)null);
                 }
                 catch (FormatException e)
                 {
@@ -58,19 +58,19 @@ internal static class X402Offers
         ];
     }
 
-    /// <summary>Reads a header that is a JSON object in base64.</summary>
-    /// <exception cref="FormatException">It is none.</exception>
+    /// <summary>Decodes a header that contains a base64-encoded JSON object.</summary>
+    /// <exception cref="FormatException">The header is too long or is not a base64-encoded JSON object.</exception>
     public static JsonObject Decode(string header)
     {
         try
         {
             return header.Length <= MaxHeader && StrictJson.ParseNode(Convert.FromBase64String(header), Strict) is JsonObject json
                 ? json
-                : throw new FormatException("A payment header is not a JSON object in base64, or is too long.");
+                : throw new FormatException("The payment header is too long or is not a base64-encoded JSON object.");
         }
         catch (JsonException)
         {
-            throw new FormatException("A header is no JSON.");
+            throw new FormatException("The payment header does not contain valid JSON.");
         }
     }
 
@@ -78,7 +78,7 @@ internal static class X402Offers
     {
         if (Text(accepted, "scheme") is var scheme && scheme != "exact")
         {
-            throw new FormatException($"The scheme '{PaymentOffer.Short(scheme)}' is not spoken.");
+            throw new FormatException($"Scheme '{PaymentOffer.Short(scheme)}' is not supported.");
         }
 
         var network = Text(accepted, "network");
@@ -87,18 +87,18 @@ internal static class X402Offers
             || !ulong.TryParse(network.AsSpan(NetworkPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var chainId)
         )
         {
-            throw new FormatException($"'{PaymentOffer.Short(network)}' is no EVM chain.");
+            throw new FormatException($"Network '{PaymentOffer.Short(network)}' is not an EVM chain.");
         }
 
         var extra = accepted["extra"] as JsonObject;
         if (extra?["assetTransferMethod"] is { } transfer && transfer.ToString() != "eip3009")
         {
-            throw new FormatException($"Tokens are not moved by '{PaymentOffer.Short(transfer.ToString())}'.");
+            throw new FormatException($"Asset transfer method '{PaymentOffer.Short(transfer.ToString())}' is not supported.");
         }
 
         if (accepted["maxTimeoutSeconds"] is not JsonValue timeout || !timeout.TryGetValue<int>(out var seconds) || seconds <= 0)
         {
-            throw new FormatException("The offer has no maxTimeoutSeconds.");
+            throw new FormatException("The offer's maxTimeoutSeconds is missing or invalid.");
         }
 
         return new TokenOffer(
@@ -107,7 +107,7 @@ internal static class X402Offers
             PaymentOffer.ReadAddress(Text(accepted, "asset")),
             PaymentOffer.ReadAddress(Text(accepted, "payTo")),
             PaymentOffer.ReadUnits(Text(accepted, "amount")),
-            // The longest that the server wants it to be good for, and no longer than this peer does.
+            // Use the validity period that the server requests, capped at this peer's maximum.
             (ulong)(now + TimeSpan.FromSeconds(Math.Min(seconds, PaymentOffer.MaxValidity.TotalSeconds))).ToUnixTimeSeconds(),
             extra?["name"]?.ToString(),
             extra?["version"]?.ToString(),
@@ -148,5 +148,5 @@ internal static class X402Offers
     }
 
     private static string Text(JsonObject json, string name) =>
-        json[name] is JsonValue value && value.TryGetValue<string>(out var text) ? text : throw new FormatException($"The offer has no '{name}'.");
+        json[name] is JsonValue value && value.TryGetValue<string>(out var text) ? text : throw new FormatException($"The offer is missing '{name}'.");
 }

@@ -4,13 +4,13 @@ using System.Text;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// Parameters of an HTTP authentication scheme (RFC 9110, 11.2). Characters that a header cannot hold travel as <c>\uXXXX</c>
-/// inside the quotes, as mppx writes them.
+/// Formats and parses the parameters of an HTTP authentication scheme (RFC 9110, section 11.2). As in mppx, characters that are not valid in a header are
+/// escaped as <c>\uXXXX</c> inside the quotes.
 /// </summary>
 internal static class AuthParams
 {
-    /// <summary><c>Scheme a="…", b="…"</c>; parameters without a value are left out.</summary>
-    /// <exception cref="FormatException">A value has a control character.</exception>
+    /// <summary>Formats a header value as <c>Scheme a="…", b="…"</c>. Parameters with a null value are omitted.</summary>
+    /// <exception cref="FormatException">A value contains a control character.</exception>
     public static string Write(string scheme, params ReadOnlySpan<(string Name, string? Value)> parameters)
     {
         var text = new StringBuilder(scheme);
@@ -27,8 +27,8 @@ internal static class AuthParams
         return text.ToString();
     }
 
-    /// <summary>The parameters of each challenge of a scheme in one header value, which may hold challenges of several schemes.</summary>
-    /// <exception cref="FormatException">The value is no list of challenges.</exception>
+    /// <summary>Returns the parameters of each challenge of the specified scheme. The header value can contain challenges of several schemes.</summary>
+    /// <exception cref="FormatException">The header value is not a valid list of challenges.</exception>
     public static IReadOnlyList<IReadOnlyDictionary<string, string>> Read(string header, string scheme)
     {
         var found = new List<IReadOnlyDictionary<string, string>>();
@@ -52,12 +52,12 @@ internal static class AuthParams
                 var value = Value(header, ref at);
                 if (current is not null && !current.TryAdd(token, value))
                 {
-                    throw new FormatException($"The parameter '{token}' is given twice.");
+                    throw new FormatException($"Duplicate parameter '{token}'.");
                 }
             }
             else
             {
-                // A token without '=' begins another challenge; its parameters are kept if it is of the scheme asked for.
+                // A token without '=' starts a new challenge. Collect its parameters only if it has the requested scheme.
                 current = token.Equals(scheme, StringComparison.OrdinalIgnoreCase) ? new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase) : null;
                 if (current is not null)
                 {
@@ -82,7 +82,7 @@ internal static class AuthParams
                 {
                     '"' => "\\\"",
                     '\\' => "\\\\",
-                    < ' ' or '\x7f' => throw new FormatException("A parameter cannot hold a control character."),
+                    < ' ' or '\x7f' => throw new FormatException("A parameter cannot contain a control character."),
                     > '\x7e' => $"\\u{(int)c:x4}",
                     _ => c.ToString(),
                 }
@@ -142,7 +142,7 @@ internal static class AuthParams
             }
         }
 
-        throw new FormatException("A quoted parameter does not end.");
+        throw new FormatException("A quoted parameter is missing its closing quote.");
     }
 
     private static string Token(string text, ref int at)
@@ -153,10 +153,10 @@ internal static class AuthParams
             at++;
         }
 
-        return at > start ? text[start..at] : throw new FormatException($"A parameter's name is expected at {start}.");
+        return at > start ? text[start..at] : throw new FormatException($"Expected a parameter name at position {start}.");
     }
 
-    /// <summary>A scheme's credentials may be one <c>token68</c> instead of parameters (RFC 9110, 11.2): it ends the challenge.</summary>
+    /// <summary>Skips a <c>token68</c> value, which a scheme can use instead of parameters and which ends the challenge (RFC 9110, section 11.2).</summary>
     private static void PassToken68(string text, ref int at)
     {
         var end = at;

@@ -8,19 +8,19 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// JSON as RFC 8785 (JCS) writes it, members in the order of their UTF-16 code units and without blanks, so that two parties
-/// write the same bytes. Numbers are whole and below 2^53: payments have no others.
+/// Writes canonical JSON as defined by RFC 8785 (JCS), so that both parties produce identical bytes. Members are sorted by UTF-16 code units, and whitespace is
+/// omitted. Only integers below 2^53 are supported, because payments use no other numbers.
 /// </summary>
 internal static class CanonicalJson
 {
     private const long MaxInteger = (1L << 53) - 1;
     private const int MaxDepth = 32;
 
-    /// <summary>How JSON from outside is read: bounded depth, no member twice, no comments.</summary>
+    /// <summary>The options for parsing untrusted JSON: limited depth, no duplicate members and no comments.</summary>
     public static JsonDocumentOptions Strict { get; } = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
 
-    /// <summary>The canonical text.</summary>
-    /// <exception cref="FormatException">A number that is not whole, or is too large to be exact everywhere.</exception>
+    /// <summary>Serializes a value as canonical JSON.</summary>
+    /// <exception cref="FormatException">A number is not an integer or is too large to be represented exactly by all parsers.</exception>
     public static string Write(JsonNode? value)
     {
         var text = new StringBuilder();
@@ -28,10 +28,10 @@ internal static class CanonicalJson
         return text.ToString();
     }
 
-    /// <summary>The canonical text's UTF-8 in base64url without padding, as MPP carries requests.</summary>
+    /// <summary>Serializes a value as canonical JSON in UTF-8 and encodes it as unpadded base64url, the format of MPP requests.</summary>
     public static string ToBase64Url(JsonNode value) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(Write(value)));
 
-    /// <summary>Reads base64url (padded or not) of a JSON object; null when it is none.</summary>
+    /// <summary>Parses a JSON object from padded or unpadded base64url. Returns null if the input is invalid.</summary>
     public static JsonObject? FromBase64Url(string text)
     {
         try
@@ -94,7 +94,7 @@ internal static class CanonicalJson
                     long.TryParse(value.ToJsonString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
                     && Math.Abs(number) <= MaxInteger
                         ? number.ToString(CultureInfo.InvariantCulture)
-                        : throw new FormatException("Only whole numbers below 2^53 have a canonical form here.")
+                        : throw new FormatException("Canonical JSON supports only integers below 2^53.")
                 );
                 break;
         }

@@ -6,18 +6,18 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// The secret that ids of challenges are derived with, so that a peer need not keep the challenges that it hands out: the id
-/// is base64url(HMAC-SHA256(secret, realm|method|intent|request|expires|digest|opaque)), absent parts empty.
+/// The secret key that authenticates challenge IDs, so that a peer does not have to store the challenges that it issues. An ID is base64url(HMAC-SHA256(secret,
+/// realm|method|intent|request|expires|digest|opaque)), with missing parts left empty.
 /// </summary>
 internal sealed class ChallengeKey(ReadOnlyMemory<byte> secret)
 {
-    /// <summary>The secret's file in the data directory.</summary>
+    /// <summary>The name of the key file in the data directory.</summary>
     public const string FileName = "challenge-key";
 
     private const int Size = 32;
 
-    /// <summary>The key of a data directory, made at the first use; only its owner can read it.</summary>
-    /// <exception cref="InvalidDataException">The file does not hold a key.</exception>
+    /// <summary>Loads the key from a data directory, or creates it on first use in a file that only the owner can read.</summary>
+    /// <exception cref="InvalidDataException">The file does not contain a valid key.</exception>
     public static ChallengeKey LoadOrCreate(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, FileName);
@@ -29,13 +29,13 @@ internal sealed class ChallengeKey(ReadOnlyMemory<byte> secret)
         var secret = File.ReadAllBytes(path);
         return secret.Length == Size
             ? new ChallengeKey(secret)
-            : throw new InvalidDataException($"{path} holds no challenge key; delete it and start again to get a new one.");
+            : throw new InvalidDataException($"{path} does not contain a valid challenge key. Delete the file and restart to generate a new key.");
     }
 
-    /// <summary>The challenge under the id that belongs to it.</summary>
+    /// <summary>Returns a copy of the challenge with its computed ID.</summary>
     public MppChallenge Issue(MppChallenge challenge) => challenge with { Id = IdOf(challenge) };
 
-    /// <summary>True when this key issued the challenge just so.</summary>
+    /// <summary>Returns whether the challenge was issued with this key and is unmodified.</summary>
     public bool IsOwn(MppChallenge challenge) =>
         CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(IdOf(challenge)), Encoding.UTF8.GetBytes(challenge.Id));
 

@@ -6,24 +6,24 @@ using Hyperspace.Actors.Evm;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// MPP's method <c>evm</c>, intent <c>charge</c>: one EIP-3009 authorization pays one request. Its nonce is a hash of the
-/// challenge's id and realm, so an authorization answers one challenge and no other.
+/// Implements the MPP <c>evm</c> method with the <c>charge</c> intent, in which one EIP-3009 authorization pays for one request. The nonce is a hash of the
+/// challenge's ID and realm, which binds the authorization to a single challenge.
 /// </summary>
 internal static class EvmCharge
 {
-    /// <summary>The method.</summary>
+    /// <summary>The MPP method name.</summary>
     public const string Method = "evm";
 
-    /// <summary>The intent.</summary>
+    /// <summary>The MPP intent name.</summary>
     public const string Intent = "charge";
 
     private const int Decimals = 6;
 
-    /// <summary>The request of a challenge.</summary>
-    /// <param name="chainId">EIP-155 id.</param>
-    /// <param name="token">20 bytes.</param>
-    /// <param name="recipient">Who is paid, 20 bytes.</param>
-    /// <param name="units">Token units.</param>
+    /// <summary>Creates the request object of a challenge.</summary>
+    /// <param name="chainId">The EIP-155 chain ID.</param>
+    /// <param name="token">The 20-byte address of the token contract.</param>
+    /// <param name="recipient">The recipient's 20-byte address.</param>
+    /// <param name="units">The amount, in token units.</param>
     public static JsonObject Request(ulong chainId, ReadOnlySpan<byte> token, ReadOnlySpan<byte> recipient, ulong units) =>
         new()
         {
@@ -38,28 +38,30 @@ internal static class EvmCharge
             ["recipient"] = Hex.Of(recipient),
         };
 
-    /// <summary>The nonce of an authorization that answers a challenge, as the draft has it: keccak256(id ‖ realm).</summary>
+    /// <summary>Computes the authorization nonce for a challenge as the draft defines it: keccak256(id ‖ realm).</summary>
     public static byte[] NonceOf(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(id + realm));
 
-    /// <summary>The nonce that mppx wants and gives since 0.13 instead: keccak256 of the JSON array of both.</summary>
+    /// <summary>Computes the authorization nonce that mppx 0.13 and later use: the keccak256 hash of the JSON array of the ID and realm.</summary>
     public static byte[] FramedNonceOf(string id, string realm) => Keccak256.Hash(Encoding.UTF8.GetBytes(CanonicalJson.Write(new JsonArray(id, realm))));
 
-    /// <summary>True when an authorization with this nonce answers the challenge, by either way to make it.</summary>
+    /// <summary>Returns whether a nonce matches a challenge under either nonce scheme.</summary>
     public static bool Answers(ReadOnlySpan<byte> nonce, MppChallenge challenge) =>
         nonce.SequenceEqual(NonceOf(challenge.Id, challenge.Realm)) || nonce.SequenceEqual(FramedNonceOf(challenge.Id, challenge.Realm));
 
-    /// <summary>A credential's payload.</summary>
+    /// <summary>Creates the payload of a credential.</summary>
     public static JsonObject Payload(SignedTransfer transfer) => transfer.ToJson("authorization");
 
-    /// <summary>Reads a credential's payload; null when it is no authorization in strict form.</summary>
+    /// <summary>Parses the payload of a credential. Returns null if the payload is not a well-formed authorization.</summary>
     public static SignedTransfer? ReadPayload(JsonObject payload) =>
         JsonObjectMembers.Of(payload, "type") == "authorization" ? SignedTransfer.Read(payload, JsonObjectMembers.Of(payload, "signature")) : null;
 }
 
-/// <summary>An EIP-3009 authorization and its 65-byte signature, as both MPP and x402 carry it.</summary>
+/// <summary>An EIP-3009 authorization and its 65-byte signature, as used by both MPP and x402.</summary>
 internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadOnlyMemory<byte> Signature)
 {
-    /// <summary>Its members; with a type and the signature among them (MPP), or without either (x402).</summary>
+    /// <summary>
+    /// Converts the authorization to JSON. If a type is specified (MPP), the result includes the type and signature. Otherwise (x402), both are omitted.
+    /// </summary>
     public JsonObject ToJson(string? type = null)
     {
         var json = new JsonObject
@@ -79,7 +81,7 @@ internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadO
         return json;
     }
 
-    /// <summary>Reads the members; null when one is missing or not in strict form.</summary>
+    /// <summary>Parses an authorization from JSON. Returns null if a member is missing or malformed.</summary>
     public static SignedTransfer? Read(JsonObject json, string? signature) =>
         EvmText.TryBytes(JsonObjectMembers.Of(json, "from"), Secp256k1.AddressSize, out var from)
         && EvmText.TryBytes(JsonObjectMembers.Of(json, "to"), Secp256k1.AddressSize, out var to)

@@ -5,20 +5,22 @@ using Hyperspace.Actors.Evm;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// EVM values as JSON carries them: bytes as <c>0x…</c>, integers as decimal digits. Reading is strict, so that one value has one text but
-/// for the case of hex digits.
+/// Formats and parses EVM values in JSON: bytes as <c>0x…</c> and integers as decimal strings. Parsing is strict, so each value has exactly one representation
+/// apart from the case of hex digits.
 /// </summary>
 internal static class EvmText
 {
     private const string EvmNetwork = "eip155:";
 
-    /// <summary>CAIP-2 name of a chain.</summary>
+    /// <summary>Returns the CAIP-2 identifier of a chain.</summary>
     public static string Network(ulong chainId) => EvmNetwork + chainId.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Who pays, as MPP writes it.</summary>
+    /// <summary>Returns a payer's did:pkh identifier, as used in the MPP source field.</summary>
     public static string Source(ulong chainId, ReadOnlySpan<byte> address) => $"did:pkh:{Network(chainId)}:{Hex.Of(address)}";
 
-    /// <summary>Reads <c>0x</c> and exactly <paramref name="size"/> bytes; any case, since checksums are for people.</summary>
+    /// <summary>
+    /// Parses <c>0x</c> followed by exactly <paramref name="size"/> bytes in hex. Case is ignored, because checksums only protect against human error.
+    /// </summary>
     public static bool TryBytes(string? text, int size, [NotNullWhen(true)] out byte[]? bytes)
     {
         bytes = null;
@@ -31,7 +33,7 @@ internal static class EvmText
         return true;
     }
 
-    /// <summary>Reads token units: digits only, no leading zero, below 2^128.</summary>
+    /// <summary>Parses an amount in token units: decimal digits without leading zeros, below 2^128.</summary>
     public static bool TryUnits(string? text, out UInt128 units)
     {
         units = 0;
@@ -41,7 +43,7 @@ internal static class EvmText
             && UInt128.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out units);
     }
 
-    /// <summary>Reads Unix seconds: as units, below 2^63.</summary>
+    /// <summary>Parses Unix seconds: decimal digits without leading zeros, below 2^63.</summary>
     public static bool TrySeconds(string? text, out ulong seconds)
     {
         var ok = TryUnits(text, out var units) && units <= long.MaxValue;

@@ -3,16 +3,16 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
-/// <summary>Reads members of JSON from outside, which may be anything.</summary>
+/// <summary>Reads the members of untrusted JSON objects.</summary>
 internal static class JsonObjectMembers
 {
-    /// <summary>A string member; null when it is missing or something else.</summary>
+    /// <summary>Returns a string member, or null if the member is missing or is not a string.</summary>
     public static string? Of(JsonObject json, string name) =>
         json.TryGetPropertyValue(name, out var value) && value is JsonValue text && text.GetValueKind() == JsonValueKind.String
             ? text.GetValue<string>()
             : null;
 
-    /// <summary>A whole number of 64 bits; null when it is missing or something else.</summary>
+    /// <summary>Returns an unsigned 64-bit integer member, or null if the member is missing or is not such an integer.</summary>
     public static ulong? NumberOf(JsonObject json, string name) =>
         json.TryGetPropertyValue(name, out var value)
         && value is JsonValue number

@@ -3,34 +3,34 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
 /// <summary>
-/// A challenge of the HTTP authentication scheme <c>Payment</c> (draft-httpauth-payment): what is to be paid, how, and until
-/// when. The members hold what travels, so that an echo can be compared byte for byte.
+/// A challenge of the <c>Payment</c> HTTP authentication scheme (draft-httpauth-payment), which specifies the amount, method and deadline of a payment. The
+/// members hold the raw wire values, so an echoed challenge can be compared byte for byte.
 /// </summary>
-/// <param name="Id">Names the challenge; the payee derives it from the rest.</param>
-/// <param name="Realm">Who asks, as <c>api.example.com</c>.</param>
-/// <param name="Method">How it is paid, as <c>evm</c>.</param>
-/// <param name="Intent">What kind of payment, as <c>charge</c> or <c>session</c>.</param>
-/// <param name="Request">Base64url of the method's own request in canonical JSON.</param>
+/// <param name="Id">The challenge ID, which the payee derives from the other parameters.</param>
+/// <param name="Realm">The realm of the server that requests payment, such as <c>api.example.com</c>.</param>
+/// <param name="Method">The payment method, such as <c>evm</c>.</param>
+/// <param name="Intent">The payment intent, such as <c>charge</c> or <c>session</c>.</param>
+/// <param name="Request">The method-specific request, as base64url-encoded canonical JSON.</param>
 internal sealed record MppChallenge(string Id, string Realm, string Method, string Intent, string Request)
 {
-    /// <summary>The scheme's name.</summary>
+    /// <summary>The name of the authentication scheme.</summary>
     public const string Scheme = "Payment";
 
     private const int MaxRequest = 16 * 1024;
 
-    /// <summary>For people.</summary>
+    /// <summary>A human-readable description of the payment.</summary>
     public string? Description { get; init; }
 
-    /// <summary>Digest of the body of the request that was challenged, as <c>sha-256=:…:</c> (RFC 9530).</summary>
+    /// <summary>The RFC 9530 digest of the challenged request's body, in the form <c>sha-256=:…:</c>.</summary>
     public string? Digest { get; init; }
 
-    /// <summary>RFC 3339 time until which it may be answered.</summary>
+    /// <summary>The expiry time of the challenge, in RFC 3339 format.</summary>
     public string? Expires { get; init; }
 
-    /// <summary>Base64url of data of the payee's own, which comes back as it is.</summary>
+    /// <summary>The payee's own base64url-encoded data, which the client echoes unchanged.</summary>
     public string? Opaque { get; init; }
 
-    /// <summary>The value of a <c>WWW-Authenticate</c> header.</summary>
+    /// <summary>Formats the challenge as a <c>WWW-Authenticate</c> header value.</summary>
     public string ToHeader() =>
         AuthParams.Write(
             Scheme,
@@ -45,12 +45,12 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
             ("opaque", Opaque)
         );
 
-    /// <summary>The challenges in the values of <c>WWW-Authenticate</c>; those of other schemes are left out.</summary>
-    /// <exception cref="FormatException">A value cannot be read, or a challenge lacks what it must have.</exception>
+    /// <summary>Parses the <c>Payment</c> challenges in <c>WWW-Authenticate</c> header values. Challenges of other schemes are skipped.</summary>
+    /// <exception cref="FormatException">A header value cannot be parsed, or a challenge is missing a required parameter.</exception>
     public static IReadOnlyList<MppChallenge> ReadAll(IEnumerable<string> headers) =>
         [.. headers.SelectMany(header => AuthParams.Read(header, Scheme)).Select(Of)];
 
-    /// <summary>As a credential echoes it.</summary>
+    /// <summary>Converts the challenge to the JSON that a credential echoes.</summary>
     public JsonObject ToJson()
     {
         var json = new JsonObject
@@ -72,7 +72,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
         return json;
     }
 
-    /// <summary>Reads a credential's echo; null when a member is missing or no string.</summary>
+    /// <summary>Parses the echoed challenge in a credential. Returns null if a member is missing or is not a string.</summary>
     public static MppChallenge? FromJson(JsonObject json)
     {
         if (json.Any(member => member.Value is not JsonValue value || value.GetValueKind() != System.Text.Json.JsonValueKind.String))
@@ -88,7 +88,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
 
     private static MppChallenge Of(IReadOnlyDictionary<string, string> texts) =>
         Array.Find(Required, name => !texts.ContainsKey(name)) is { } missing
-            ? throw new FormatException($"A payment challenge has no '{missing}'.")
+            ? throw new FormatException($"The payment challenge is missing '{missing}'.")
             : new MppChallenge(texts["id"], texts["realm"], texts["method"], texts["intent"], texts["request"])
             {
                 Description = texts.GetValueOrDefault("description"),

@@ -4,15 +4,15 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
-/// <summary>What a client answers a challenge with, in <c>Authorization: Payment …</c>.</summary>
-/// <param name="Challenge">The challenge, echoed.</param>
-/// <param name="Payload">The method's proof of payment.</param>
-/// <param name="Source">Who pays, as <c>did:pkh:eip155:8453:0x…</c>, if it says.</param>
+/// <summary>A client's response to a payment challenge, sent as <c>Authorization: Payment …</c>.</summary>
+/// <param name="Challenge">The echoed challenge.</param>
+/// <param name="Payload">The method-specific proof of payment.</param>
+/// <param name="Source">The payer's identifier, such as <c>did:pkh:eip155:8453:0x…</c>, or null if unspecified.</param>
 internal sealed record MppCredential(MppChallenge Challenge, JsonObject Payload, string? Source)
 {
     private const string Prefix = MppChallenge.Scheme + " ";
 
-    /// <summary>The value of an <c>Authorization</c> header.</summary>
+    /// <summary>Formats the credential as an <c>Authorization</c> header value.</summary>
     public string ToHeader()
     {
         var json = new JsonObject { ["challenge"] = Challenge.ToJson(), ["payload"] = Payload.DeepClone() };
@@ -24,10 +24,10 @@ internal sealed record MppCredential(MppChallenge Challenge, JsonObject Payload,
         return Prefix + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json.ToJsonString()));
     }
 
-    /// <summary>True when a header is of this scheme, well-formed or not.</summary>
+    /// <summary>Returns whether a header value uses the <c>Payment</c> scheme, even if the value is malformed.</summary>
     public static bool IsPayment(string header) => header.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Reads a header of this scheme; null when it is malformed.</summary>
+    /// <summary>Parses a <c>Payment</c> header value. Returns null if the value is malformed.</summary>
     public static MppCredential? Read(string header) =>
         IsPayment(header)
         && CanonicalJson.FromBase64Url(header[Prefix.Length..].Trim()) is { } json

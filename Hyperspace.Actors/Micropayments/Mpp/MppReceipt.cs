@@ -5,19 +5,19 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
-/// <summary>The payee's word, in <c>Payment-Receipt</c>, that a request was paid.</summary>
-/// <param name="Method">How.</param>
-/// <param name="Reference">What identifies the payment in that method.</param>
-/// <param name="Timestamp">When.</param>
+/// <summary>The payee's confirmation that a request was paid, sent in the <c>Payment-Receipt</c> header.</summary>
+/// <param name="Method">The payment method.</param>
+/// <param name="Reference">The method-specific identifier of the payment.</param>
+/// <param name="Timestamp">The time of the payment.</param>
 internal sealed record MppReceipt(string Method, string Reference, DateTimeOffset Timestamp)
 {
-    /// <summary>The header's name.</summary>
+    /// <summary>The name of the receipt header.</summary>
     public const string Header = "Payment-Receipt";
 
-    /// <summary>Further members of the method's own.</summary>
+    /// <summary>The additional method-specific members.</summary>
     public JsonObject Details { get; init; } = [];
 
-    /// <summary>As JSON.</summary>
+    /// <summary>Converts the receipt to JSON.</summary>
     public JsonObject ToJson()
     {
         var json = new JsonObject
@@ -35,10 +35,10 @@ internal sealed record MppReceipt(string Method, string Reference, DateTimeOffse
         return json;
     }
 
-    /// <summary>The header's value.</summary>
+    /// <summary>Formats the receipt as a header value.</summary>
     public string ToHeader() => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(ToJson().ToJsonString()));
 
-    /// <summary>Reads a header's value; null when it is none.</summary>
+    /// <summary>Parses a receipt from a header value. Returns null if the value is invalid.</summary>
     public static MppReceipt? Read(string header) =>
         CanonicalJson.FromBase64Url(header) is { } json
         && JsonObjectMembers.Of(json, "status") == "success"
@@ -48,6 +48,6 @@ internal sealed record MppReceipt(string Method, string Reference, DateTimeOffse
             ? new MppReceipt(method, reference, timestamp) { Details = json }
             : null;
 
-    /// <summary>A time of the wire: UTC, milliseconds.</summary>
+    /// <summary>Formats a time as RFC 3339, in UTC with millisecond precision.</summary>
     public static string Rfc3339(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 }

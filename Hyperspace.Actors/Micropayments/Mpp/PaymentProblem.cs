@@ -2,40 +2,40 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Actors.Micropayments.Mpp;
 
-/// <summary>Why a request was not paid, as RFC 9457 problem details.</summary>
-/// <param name="Kind">The last part of its type, as <c>payment-required</c>.</param>
-/// <param name="Title">In a few words.</param>
-/// <param name="Status">HTTP status.</param>
-/// <param name="Detail">A sentence that says what to do.</param>
+/// <summary>An RFC 9457 problem details object that describes why a request was not paid.</summary>
+/// <param name="Kind">The last segment of the problem's type URI, such as <c>payment-required</c>.</param>
+/// <param name="Title">A short summary of the problem.</param>
+/// <param name="Status">The HTTP status code.</param>
+/// <param name="Detail">An explanation of the problem and its remedy.</param>
 internal sealed record PaymentProblem(string Kind, string Title, int Status, string Detail)
 {
-    /// <summary>Content type of its body.</summary>
+    /// <summary>The content type of a problem details response.</summary>
     public const string ContentType = "application/problem+json";
 
     private const string Types = "https://paymentauth.org/problems/";
 
-    /// <summary>Nothing was paid.</summary>
+    /// <summary>Creates the problem for a request that has no payment.</summary>
     public static PaymentProblem Required(string detail) => new("payment-required", "Payment Required", 402, detail);
 
-    /// <summary>The payment, or what stands behind it, is not enough.</summary>
+    /// <summary>Creates the problem for a payment amount or balance that is too low.</summary>
     public static PaymentProblem Insufficient(string detail) => new("payment-insufficient", "Payment Insufficient", 402, detail);
 
-    /// <summary>The challenge or the authorization has run out, or is about to.</summary>
+    /// <summary>Creates the problem for a challenge or authorization that has expired or is about to expire.</summary>
     public static PaymentProblem Expired(string detail) => new("payment-expired", "Payment Expired", 402, detail);
 
-    /// <summary>The proof of payment does not hold, or was used before.</summary>
+    /// <summary>Creates the problem for a proof of payment that is invalid or was already used.</summary>
     public static PaymentProblem NotVerified(string detail) => new("verification-failed", "Verification Failed", 402, detail);
 
-    /// <summary>The credential cannot be read.</summary>
+    /// <summary>Creates the problem for a credential that cannot be parsed.</summary>
     public static PaymentProblem Malformed(string detail) => new("malformed-credential", "Malformed Credential", 402, detail);
 
-    /// <summary>The challenge is not this peer's, or of another request.</summary>
+    /// <summary>Creates the problem for a challenge that this peer did not issue, or issued for a different request.</summary>
     public static PaymentProblem InvalidChallenge(string detail) => new("invalid-challenge", "Invalid Challenge", 402, detail);
 
-    /// <summary>A payment method that was not offered.</summary>
+    /// <summary>Creates the problem for a payment method that was not offered.</summary>
     public static PaymentProblem Unsupported(string detail) => new("method-unsupported", "Method Unsupported", 400, detail);
 
-    /// <summary>As JSON.</summary>
+    /// <summary>Converts the problem to JSON.</summary>
     public JsonObject ToJson() =>
         new()
         {

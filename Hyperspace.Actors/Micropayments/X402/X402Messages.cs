@@ -8,25 +8,25 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Micropayments.X402;
 
-/// <summary>Headers of x402 version 2: each carries a JSON object in standard base64.</summary>
+/// <summary>The headers of x402 version 2. Each header contains a JSON object in standard base64.</summary>
 internal static class X402Headers
 {
-    /// <summary>The version that is spoken.</summary>
+    /// <summary>The supported x402 version.</summary>
     public const int Version = 2;
 
-    /// <summary>What a 402 response asks for.</summary>
+    /// <summary>The name of the header that carries a 402 response's payment requirements.</summary>
     public const string Required = "PAYMENT-REQUIRED";
 
-    /// <summary>What a request pays with.</summary>
+    /// <summary>The name of the header that carries a request's payment.</summary>
     public const string Signature = "PAYMENT-SIGNATURE";
 
-    /// <summary>What became of the payment.</summary>
+    /// <summary>The name of the header that reports the payment's outcome.</summary>
     public const string Response = "PAYMENT-RESPONSE";
 
-    /// <summary>A header's value.</summary>
+    /// <summary>Encodes a JSON object as a header value.</summary>
     public static string Write(JsonObject json) => Convert.ToBase64String(Encoding.UTF8.GetBytes(json.ToJsonString()));
 
-    /// <summary>Reads a header's value; null when it is no object of this version.</summary>
+    /// <summary>Decodes a header value. Returns null if the value is not a JSON object of the specified x402 version.</summary>
     public static JsonObject? Read(string header, int version = Version)
     {
         try
@@ -44,14 +44,14 @@ internal static class X402Headers
     }
 }
 
-/// <summary>One way to pay: scheme <c>exact</c>, an EIP-3009 authorization over the whole amount.</summary>
-/// <param name="ChainId">EIP-155 id; the network is <c>eip155:N</c>.</param>
-/// <param name="Units">Token units.</param>
-/// <param name="Token">20 bytes.</param>
-/// <param name="PayTo">20 bytes.</param>
-/// <param name="MaxTimeoutSeconds">How long the authorization should be good for.</param>
+/// <summary>An x402 payment option with the <c>exact</c> scheme, which requires an EIP-3009 authorization for the full amount.</summary>
+/// <param name="ChainId">The EIP-155 chain ID. The corresponding network is <c>eip155:N</c>.</param>
+/// <param name="Units">The amount, in token units.</param>
+/// <param name="Token">The 20-byte address of the token contract.</param>
+/// <param name="PayTo">The recipient's 20-byte address.</param>
+/// <param name="MaxTimeoutSeconds">The requested validity period of the authorization, in seconds.</param>
 /// <param name="Name">The token's EIP-712 domain name.</param>
-/// <param name="DomainVersion">And version.</param>
+/// <param name="DomainVersion">The token's EIP-712 domain version.</param>
 internal sealed record X402Requirements(
     ulong ChainId,
     UInt128 Units,
@@ -62,12 +62,12 @@ internal sealed record X402Requirements(
     string DomainVersion
 )
 {
-    /// <summary>The scheme.</summary>
+    /// <summary>The x402 scheme name.</summary>
     public const string Scheme = "exact";
 
     private const string TransferMethod = "eip3009";
 
-    /// <summary>As JSON.</summary>
+    /// <summary>Converts the requirements to JSON.</summary>
     public JsonObject ToJson() =>
         new()
         {
@@ -80,7 +80,7 @@ internal sealed record X402Requirements(
             ["extra"] = new JsonObject { ["name"] = Name, ["version"] = DomainVersion },
         };
 
-    /// <summary>Reads what this peer can pay or be paid by; null for anything else.</summary>
+    /// <summary>Parses payment requirements. Returns null if they are invalid or this peer does not support them.</summary>
     public static X402Requirements? Read(JsonObject json) =>
         JsonObjectMembers.Of(json, "scheme") == Scheme
         && JsonObjectMembers.Of(json, "network") is { } network
@@ -97,7 +97,7 @@ internal sealed record X402Requirements(
             ? new X402Requirements(chainId, units, token, payTo, seconds, name, version)
             : null;
 
-    /// <summary>Equality of content.</summary>
+    /// <summary>Returns whether two sets of requirements have equal values, comparing addresses by content.</summary>
     public bool Equals(X402Requirements? other) =>
         other is not null
         && ChainId == other.ChainId
@@ -112,14 +112,14 @@ internal sealed record X402Requirements(
     public override int GetHashCode() => HashCode.Combine(ChainId, Units, MaxTimeoutSeconds, Name);
 }
 
-/// <summary>What a 402 response asks for.</summary>
-/// <param name="Url">The resource.</param>
-/// <param name="Description">What it is, for people.</param>
-/// <param name="Error">Why payment is asked for.</param>
-/// <param name="Accepts">Ways to pay, any of which will do.</param>
+/// <summary>The payment requirements of an x402 402 response.</summary>
+/// <param name="Url">The URL of the resource.</param>
+/// <param name="Description">A human-readable description of the resource.</param>
+/// <param name="Error">The reason that payment is required.</param>
+/// <param name="Accepts">The accepted payment options. The client chooses one.</param>
 internal sealed record X402PaymentRequired(string Url, string Description, string Error, IReadOnlyList<X402Requirements> Accepts)
 {
-    /// <summary>The header's value.</summary>
+    /// <summary>Formats the requirements as a header value.</summary>
     public string ToHeader() =>
         X402Headers.Write(
             new JsonObject
@@ -131,7 +131,7 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
             }
         );
 
-    /// <summary>Reads a header's value, with the ways to pay that this peer knows; null when it is none.</summary>
+    /// <summary>Parses a header value and keeps only the supported payment options. Returns null if the value is invalid.</summary>
     public static X402PaymentRequired? Read(string header) =>
         X402Headers.Read(header) is { } json
         && json["resource"] is JsonObject resource
@@ -145,7 +145,7 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
             )
             : null;
 
-    /// <summary>The resource as both headers name it.</summary>
+    /// <summary>Creates the resource object that both the request and the response header use.</summary>
     internal static JsonObject Resource(string url, string description) =>
         new()
         {
@@ -155,13 +155,13 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
         };
 }
 
-/// <summary>What a request pays with.</summary>
-/// <param name="Url">The resource that it pays for; null when it does not say, which it need not.</param>
-/// <param name="Accepted">The way to pay that was chosen.</param>
-/// <param name="Transfer">The authorization.</param>
+/// <summary>The x402 payment that a client sends with a request.</summary>
+/// <param name="Url">The URL of the resource that is paid for, or null if the client omitted this optional field.</param>
+/// <param name="Accepted">The payment option that the client chose.</param>
+/// <param name="Transfer">The signed authorization.</param>
 internal sealed record X402Payment(string? Url, X402Requirements Accepted, SignedTransfer Transfer)
 {
-    /// <summary>The header's value.</summary>
+    /// <summary>Formats the payment as a header value.</summary>
     public string ToHeader()
     {
         var json = new JsonObject
@@ -178,7 +178,7 @@ internal sealed record X402Payment(string? Url, X402Requirements Accepted, Signe
         return X402Headers.Write(json);
     }
 
-    /// <summary>Reads a header's value; null when it is none, or not in strict form.</summary>
+    /// <summary>Parses a payment from a header value. Returns null if the value is malformed.</summary>
     public static X402Payment? Read(string header) =>
         X402Headers.Read(header) is { } json
         && json["accepted"] is JsonObject accepted
@@ -197,20 +197,22 @@ internal sealed record X402Payment(string? Url, X402Requirements Accepted, Signe
     }
 }
 
-/// <summary>What became of a payment.</summary>
-/// <param name="ChainId">Where.</param>
-/// <param name="Payer">20 bytes.</param>
-/// <param name="Units">Token units.</param>
+/// <summary>The outcome of an x402 payment, as reported to the client.</summary>
+/// <param name="ChainId">The EIP-155 chain ID.</param>
+/// <param name="Payer">The payer's 20-byte address.</param>
+/// <param name="Units">The amount, in token units.</param>
 internal sealed record X402Settled(ulong ChainId, ReadOnlyMemory<byte> Payer, ulong Units)
 {
-    /// <summary>An <see cref="ErrorReason"/>: the payment held, but what it was for failed, so it was given back for good.</summary>
+    /// <summary>The <see cref="ErrorReason"/> for a valid payment that was permanently refunded because the tool failed.</summary>
     public const string ToolFailed = "tool_failed";
 
-    /// <summary>Why nothing was charged; null when it was. The chain comes later, so there is no transaction to name yet.</summary>
+    /// <summary>
+    /// The reason that nothing was charged, or null if the payment was charged. Settlement happens later, so the response has no transaction hash.
+    /// </summary>
     public string? ErrorReason { get; init; }
 
-    /// <summary>The header's value.</summary>
-    /// <param name="isVersion1">Name the chain as version 1 does.</param>
+    /// <summary>Formats the outcome as a header value.</summary>
+    /// <param name="isVersion1">Whether to use the x402 version 1 network name.</param>
     public string ToHeader(bool isVersion1 = false)
     {
         var json = new JsonObject

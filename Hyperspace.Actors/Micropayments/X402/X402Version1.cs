@@ -6,19 +6,20 @@ using Hyperspace.Actors.Micropayments.Mpp;
 namespace Hyperspace.Actors.Micropayments.X402;
 
 /// <summary>
-/// Version 1 of x402, as <c>x402-fetch</c> 1.x speaks it: what is asked for lies in the body of the 402 response, and chains have names.
+/// Implements x402 version 1, as used by <c>x402-fetch</c> 1.x. In this version, the payment requirements are in the body of the 402 response, and chains are
+/// identified by name.
 /// </summary>
 internal static class X402Version1
 {
-    /// <summary>What a request pays with.</summary>
+    /// <summary>The name of the header that carries a request's payment.</summary>
     public const string Signature = "X-PAYMENT";
 
-    /// <summary>What became of the payment.</summary>
+    /// <summary>The name of the header that reports the payment's outcome.</summary>
     public const string Response = "X-PAYMENT-RESPONSE";
 
     private const int Version = 1;
 
-    // The only ones that its clients know.
+    // Version 1 clients support only these networks.
     private static readonly Dictionary<ulong, string> Names = new()
     {
         [8453] = "base",
@@ -38,10 +39,13 @@ internal static class X402Version1
         [324705682] = "skale-base-sepolia",
     };
 
-    /// <summary>What a chain is called; one without a name has that of version 2, at which clients say that they don't know it.</summary>
+    /// <summary>Returns a chain's version 1 network name. A chain without one gets its version 2 identifier, which clients report as unknown.</summary>
     public static string NetworkOf(ulong chainId) => Names.GetValueOrDefault(chainId, EvmText.Network(chainId));
 
-    /// <summary>Adds to the body of a 402 response what is asked for. One chain without a name would make clients refuse all.</summary>
+    /// <summary>
+    /// Adds the payment requirements to the body of a 402 response. Unnamed chains are omitted if any chain has a name, because one unknown network makes
+    /// clients reject all options.
+    /// </summary>
     public static void AddTo(JsonObject body, X402PaymentRequired required)
     {
         var named = required.Accepts.Where(a => Names.ContainsKey(a.ChainId)).ToList();
@@ -64,7 +68,7 @@ internal static class X402Version1
         ]);
     }
 
-    /// <summary>Reads a payment: the chain's name and the authorization; null when it is none, or not in strict form.</summary>
+    /// <summary>Parses a payment and returns its network name and authorization. Returns null if the payment is malformed.</summary>
     public static (string Network, SignedTransfer Transfer)? Read(string header) =>
         X402Headers.Read(header, Version) is { } json
         && JsonObjectMembers.Of(json, "scheme") == X402Requirements.Scheme
