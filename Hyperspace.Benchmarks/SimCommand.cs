@@ -90,7 +90,7 @@ internal static class SimCommand
     private static Command Soak(Option<bool> json)
     {
         var hours = new Option<double>("--hours") { Description = "The duration, in virtual hours.", DefaultValueFactory = _ => 24 };
-        var peers = new Option<int>("--peers") { Description = "Peers.", DefaultValueFactory = _ => 60 };
+        var peers = new Option<int>("--peers") { Description = "The number of peers.", DefaultValueFactory = _ => 60 };
         var seed = new Option<int>("--seed") { Description = "The random seed.", DefaultValueFactory = _ => 1 };
         var command = new Command("soak", "Simulate a day of gossip with churn and packet loss, and report router state sizes and memory use.") { hours, peers, seed };
         command.SetAction(parsed =>

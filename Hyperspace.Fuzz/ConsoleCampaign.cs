@@ -23,7 +23,7 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
             campaign.Run();
         }
 
-        Print(campaign.Status, "ended");
+        Print(campaign.Status, "finished");
         if (minimise)
         {
             var essence = campaign.Essence();
@@ -44,7 +44,7 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
 
         if (ticks % SecondsBetweenLines == 0)
         {
-            Print(campaign.Status, "runs");
+            Print(campaign.Status, "running");
         }
     }
 

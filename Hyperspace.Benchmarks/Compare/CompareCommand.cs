@@ -26,7 +26,7 @@ internal static class CompareCommand
         {
             if (given.GetValueOrDefault<int>() is < 1 or > 100)
             {
-                given.AddError("--rounds: 1 to 100.");
+                given.AddError("--rounds must be from 1 to 100.");
             }
         });
         var only = new Option<string[]>("--only")
