@@ -43,7 +43,7 @@ internal sealed record ComparisonReport(IReadOnlyList<Comparison> Figures)
         var text = new StringBuilder(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{LoopReport.Machine()}\n\n| figure | Hyperspace | js-libp2p 3 | ratio | bar | |\n|---|---|---|---|---|---|\n"
+                $"{LoopReport.Machine()}\n\n| figure | Hyperspace | js-libp2p 3 | ratio | target | |\n|---|---|---|---|---|---|\n"
             )
         );
         foreach (var f in Figures)
