@@ -16,7 +16,7 @@ namespace Hyperspace.Actors.State;
 /// </content>
 internal sealed partial class SessionActor
 {
-    // Reservations that were open at recovery, and whose calls may still run.
+    // Reservations that were open at recovery and whose calls may still be running.
     private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
 
     private void ResolveOpenReservations()
@@ -46,7 +46,10 @@ internal sealed partial class SessionActor
             Self.Tell(new AskChannel(reservation.ReservationId, _options.FirstResolveDelay));
     }
 
-    /// <summary>A payment by hand is carried out where its channel is, and that process may end while this one goes on.</summary>
+    /// <summary>
+    /// Starts a timeout for a manual payment in a cluster. The payment runs in the process that hosts its channel, which can fail independently of this
+    /// process.
+    /// </summary>
     private void WatchPayment(SessionEvents.AmountReserved reservation)
     {
         if (Context.System.Settings.HasCluster && IsPayment(reservation))
@@ -56,7 +59,9 @@ internal sealed partial class SessionActor
     private static bool IsPayment(SessionEvents.AmountReserved reservation) =>
         reservation.Operation.StartsWith(StepKinds.Payment + ":", StringComparison.Ordinal);
 
-    /// <summary>Again and again: how such a call ended may have been told to a process that is gone.</summary>
+    /// <summary>
+    /// Polls the gateway for recovered calls that have ended. Polling is needed because a call's outcome may have been sent to a process that no longer exists.
+    /// </summary>
     private void AskAfterMovedCalls()
     {
         _moved.IntersectWith(_state!.Open.Keys);
@@ -75,7 +80,7 @@ internal sealed partial class SessionActor
         }
     }
 
-    /// <summary>Who waits for a call goes on waiting where the session is next.</summary>
+    /// <summary>Resends pending recalls to the session region so that the session's next instance handles them, then stops this actor.</summary>
     private void HandOver()
     {
         if (_waiting.Count > 0 && _registry.TryGet<ActorKeys.Sessions>(out var sessions))
@@ -129,7 +134,7 @@ internal sealed partial class SessionActor
 
         var step = RecoveredStep(
             reservation,
-            payment.Refunded.IsZero ? "the payment was accepted, what the operation gave is lost" : "the operation failed, and its price was given back"
+            payment.Refunded.IsZero ? "the payment was accepted, but the operation's result was lost" : "the operation failed and its price was refunded"
         );
         if (step.Kind == StepKinds.Payment)
             step = step with { Ok = true, Error = null };
@@ -141,7 +146,7 @@ internal sealed partial class SessionActor
             PersistUnasked(happened);
         else
             Log.Error(
-                "The channel says that {0} cost {1}, but {2} was reserved: {3}",
+                "Payment exceeds its reservation: the channel reports that {0} cost {1}, but {2} was reserved: {3}",
                 reservation.ReservationId,
                 payment.Cost,
                 reservation.Amount,
@@ -153,7 +158,7 @@ internal sealed partial class SessionActor
     {
         var release = new SessionCommands.Release(_state!.Begun.Id, reservation.ReservationId, RecoveredStep(reservation, "nothing was paid"))
         {
-            // What needed no payment may have been done before the crash.
+            // An operation that needed no payment may have run before the crash.
             MayHaveRun = reservation.ChannelKey is null,
         };
         if (SessionState.Decide(_state, release, _options.Guard, _time.GetUtcNow()).Event is { } happened)
@@ -169,7 +174,7 @@ internal sealed partial class SessionActor
             _time.GetUtcNow() - reservation.At,
             Amount.Zero(reservation.Amount.Currency),
             false,
-            $"{ErrorCodes.Internal} the peer stopped during the call, or did not hear how it ended: {outcome}",
+            $"{ErrorCodes.Internal} the peer stopped during the call or did not receive its outcome: {outcome}",
             null,
             null
         );

@@ -14,18 +14,19 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.State;
 
 /// <summary>
-/// One session: persists, then replies; but what costs nothing is written when it ends. It leaves memory only when no reservation is open, so a reservation
-/// that is open at recovery was cut off by a crash: it is released when nothing can have been paid for it, and completed by what its payer channel knows
-/// otherwise. That channel is also asked after what was paid and may still be given back.
+/// The persistent actor for one session. Each event is persisted before the reply is sent, except that a free operation is persisted only when it ends. The
+/// actor passivates only when no reservation is open, so a reservation that is open at recovery was interrupted by a crash. Such a reservation is released if
+/// nothing can have been paid for it, and is otherwise completed from the status that its payer channel reports. The actor also polls that channel for payments
+/// that may still be refunded.
 /// </summary>
 internal sealed partial class SessionActor : JournaledActor, IWithTimers
 {
-    /// <summary>What begins the persistence id of a session.</summary>
+    /// <summary>The prefix of a session's persistence id.</summary>
     public const string Prefix = "session-";
 
     private static readonly TimeSpan UnbegunLifetime = TimeSpan.FromSeconds(5);
 
-    // Longer than any call runs. A payee that cannot be asked by then is asked when somebody looks at the session again.
+    // Longer than any call can run. If the payee is still unreachable by then, it is queried the next time the session is loaded.
     private static readonly TimeSpan RefundTimeout = TimeSpan.FromHours(1);
 
     private readonly SessionOptions _options;
@@ -33,10 +34,10 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private readonly IReadOnlyActorRegistry _registry;
     private readonly List<(IActorRef ReplyTo, SessionCommands.Recall Recall)> _waiting = [];
 
-    // A snapshot holds the whole trace, so the next one waits for as many events as the trace has steps.
+    // A snapshot contains the whole trace, so the next snapshot waits for as many events as the trace has steps.
     private readonly SnapshotPace _pace;
 
-    // Reservations of free operations, by id: each is written together with what ends it, which saves every free call one of two commits.
+    // Reservations of free operations, by id. Each is persisted together with its completion event, so a free call needs one commit instead of two.
     private readonly Dictionary<string, SessionEvents.AmountReserved> _unwritten = new(StringComparer.Ordinal);
     private SessionState? _state;
 
@@ -59,14 +60,14 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         Command<ISessionMessage>(OnCommand);
         Command<AskChannel>(OnAskChannel);
         Command<PaymentStatus>(OnPaymentStatus);
-        Command<Refusal>(refusal => Log.Warning("A payer channel could not tell what became of a payment: {0} {1}", refusal.Code, refusal.Message));
+        Command<Refusal>(refusal => Log.Warning("Payment status query to a payer channel failed: {0} {1}", refusal.Code, refusal.Message));
         Command<ReceiveTimeout>(_ => PassivateWhenNothingIsOpen());
         Command<AskGateway>(_ => AskAfterMovedCalls());
         Command<CallsEnded>(OnCallsEnded);
         Command<StopEntity>(_ => HandOver());
     }
 
-    /// <summary>A session's persistence id.</summary>
+    /// <summary>Returns the persistence id of a session.</summary>
     public static string JournalOf(string id) => Prefix + id;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -74,7 +75,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     protected override object Unwritten =>
         new Refusal(
             ErrorCodes.JournalFailed,
-            "The session could not be written, and nothing was done; see that the disk has room, or that the database runs, then try again."
+            "The session could not be persisted, and nothing was done. Check that the disk has free space or that the database is running, then retry."
         );
 
     protected override void PreStart()
@@ -100,7 +101,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
         if (command is SessionCommands.CheckRefund heard)
         {
-            // An open reservation without a timer belongs to a call that still runs here.
+            // An open reservation without a timer belongs to a call that is still running in this process.
             if (_state?.Refundable.ContainsKey(heard.ReservationId) == true || Timers.IsTimerActive(heard.ReservationId))
                 Self.Tell(new AskChannel(heard.ReservationId, _options.FirstResolveDelay));
             return;
@@ -142,7 +143,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 Context.System.Report(new SessionStepDone(_state!.Begun.Id, _state.Trace[^1] with { Input = null, Output = null }));
             }
 
-            // Few ask for an ended session, and agents that begin thousands would have them all in memory.
+            // Ended sessions are rarely read, and an agent that begins thousands would otherwise keep them all in memory.
             if (happened is SessionEvents.Ended)
                 PassivateWhenNothingIsOpen();
             else if (_pace.IsDue(_state!.Trace.Count))
@@ -164,7 +165,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             Context.System.Report(new MoneySpent(committed.Step.Cost));
     }
 
-    /// <summary>A snapshot has all reservations, so the journal must have them before it.</summary>
+    /// <summary>Saves a snapshot. The snapshot contains all reservations, so deferred reservations are persisted to the journal first.</summary>
     private void Snapshot()
     {
         if (_unwritten.Count == 0)
@@ -181,11 +182,11 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return;
         }
 
-        // Who waited longest has most likely given up.
+        // Drop the oldest waiter, which is the most likely to have timed out.
         if (_waiting.Count == SessionLimits.Waiting)
         {
             _waiting[0]
-                .ReplyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"{SessionLimits.Waiting} callers wait for operations of this session; try again later."));
+                .ReplyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many callers are waiting for operations of this session; the maximum is {SessionLimits.Waiting}. Retry later."));
             _waiting.RemoveAt(0);
         }
 
@@ -201,7 +202,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return answer is not null;
         });
 
-    /// <summary>Nobody waits for what is completed after a crash.</summary>
+    /// <summary>Persists an event that no caller is waiting for, such as a completion after a crash.</summary>
     private void PersistUnasked(ISessionEvent happened) => PersistEvent(ActorRefs.Nobody, happened, _ => { });
 
     private static object Reply(SessionState state, ISessionMessage command) =>

@@ -4,46 +4,46 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>Something that happened to a session and is journalled.</summary>
+/// <summary>A session event that is persisted to the journal.</summary>
 internal interface ISessionEvent;
 
-/// <summary>What a session's state is made of.</summary>
+/// <summary>The events from which a session's state is rebuilt.</summary>
 internal static class SessionEvents
 {
-    /// <summary>The session exists.</summary>
+    /// <summary>The session was created.</summary>
     public sealed record Begun(SessionId Id, string? AgentId, Amount Max, string? Context, DateTimeOffset At) : ISessionEvent;
 
-    /// <summary>An amount is set aside.</summary>
+    /// <summary>Part of the budget was reserved for an operation.</summary>
     public sealed record AmountReserved(string ReservationId, Amount Amount, string Operation, string? ChannelKey, string? InputHash, DateTimeOffset At)
         : ISessionEvent
     {
-        /// <summary>The caller's name for the operation.</summary>
+        /// <summary>The idempotency key that the caller supplied for the operation, or null if there is none.</summary>
         public string? IdempotencyKey { get; init; }
     }
 
-    /// <summary>The operation cost <c>Step.Cost</c>; the rest of the reservation is free again.</summary>
+    /// <summary>A reservation was committed. The operation cost <c>Step.Cost</c>, and the rest of the reservation was released.</summary>
     public sealed record Committed(string ReservationId, TraceStep Step) : ISessionEvent
     {
-        /// <summary>The cost may still come back.</summary>
+        /// <summary>Whether the cost may still be refunded.</summary>
         public bool MayBeRefunded { get; init; }
 
-        /// <summary>What the operation gave, if it has an idempotency key; null: that is lost.</summary>
+        /// <summary>The cached result of an operation with an idempotency key, or null if the operation has no key or its result was lost.</summary>
         public KeptAnswer? Answer { get; init; }
     }
 
-    /// <summary>It is known now what came back of a committed operation's cost; zero: nothing.</summary>
+    /// <summary>The refund for a committed operation was determined. An amount of zero means that nothing was refunded.</summary>
     public sealed record Refunded(string ReservationId, Amount Amount) : ISessionEvent;
 
-    /// <summary>The operation cost nothing; all of the reservation is free again.</summary>
+    /// <summary>A reservation was released in full because the operation cost nothing.</summary>
     public sealed record Released(string ReservationId, TraceStep Step) : ISessionEvent
     {
-        /// <summary>Its idempotency key stays taken.</summary>
+        /// <summary>Whether the operation may have run. If true, its idempotency key cannot be reused.</summary>
         public bool MayHaveRun { get; init; }
     }
 
-    /// <summary>The answer that was lost has been found, and with it what the trace should say.</summary>
+    /// <summary>A lost result was recovered, together with the corrected trace step.</summary>
     public sealed record Restored(string IdempotencyKey, TraceStep Step, KeptAnswer Answer) : ISessionEvent;
 
-    /// <summary>The session accepts no more operations.</summary>
+    /// <summary>The session ended and accepts no more operations.</summary>
     public sealed record Ended(string? Result, DateTimeOffset At) : ISessionEvent;
 }

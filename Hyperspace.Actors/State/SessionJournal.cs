@@ -9,10 +9,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>Sessions' records in the journal (<c>sessions_journal.proto</c>).</summary>
+/// <summary>Maps session events and snapshots to their journal messages (<c>sessions_journal.proto</c>).</summary>
 internal static class SessionJournal
 {
-    /// <summary>Every event, and the snapshot.</summary>
+    /// <summary>The journal format for all session events and the session snapshot.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<SessionEvents.Begun, SessionBegunV1>("session-begun:1", ToMessage, ToRecord)

@@ -3,43 +3,47 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>How large a session may become; bytes are of UTF-8.</summary>
+/// <summary>The size limits of a session. Byte counts refer to UTF-8.</summary>
 internal static class SessionLimits
 {
-    /// <summary>Longest id of a session, agent, reservation or channel, and longest operation name, in characters.</summary>
+    /// <summary>The maximum length, in characters, of an operation name or of a session, agent, reservation or channel id.</summary>
     public const int NameCharacters = 256;
 
-    /// <summary>Largest context and largest result.</summary>
+    /// <summary>The maximum size of a session's context and of its result, in bytes.</summary>
     public const int ContextBytes = 64 * 1024;
 
-    /// <summary>Most steps of a trace.</summary>
+    /// <summary>The maximum number of steps in a trace.</summary>
     public const int Steps = 10_000;
 
-    /// <summary>Most reservations open at once.</summary>
+    /// <summary>The maximum number of reservations that can be open at the same time.</summary>
     public const int OpenReservations = 1024;
 
-    /// <summary>Most of one input or output that a trace keeps.</summary>
+    /// <summary>The maximum number of bytes that a trace stores for one input or output.</summary>
     public const int StepTextBytes = 16 * 1024;
 
-    /// <summary>Most of an error that a trace keeps.</summary>
+    /// <summary>The maximum number of bytes that a trace stores for one error.</summary>
     public const int ErrorBytes = 2 * 1024;
 
-    /// <summary>Most of all inputs and outputs that a trace keeps: with it, a whole view fits one frame between processes.</summary>
+    /// <summary>
+    /// The maximum total size of the inputs and outputs in a trace, in bytes. This limit keeps a complete session view within one inter-process frame.
+    /// </summary>
     public const int TraceTextBytes = 4 * 1024 * 1024;
 
-    /// <summary>Largest answer that is kept for a repeat of its operation.</summary>
+    /// <summary>The maximum size of one result that is cached for idempotent retries, in bytes.</summary>
     public const int AnswerBytes = 256 * 1024;
 
-    /// <summary>Most of all such answers; the oldest give way.</summary>
+    /// <summary>The maximum total size of a session's cached results, in bytes. The oldest results are evicted first.</summary>
     public const int AnswersBytes = 2 * 1024 * 1024;
 
-    /// <summary>Most who wait at once for operations that are under way.</summary>
+    /// <summary>The maximum number of callers that can wait for in-flight operations at the same time.</summary>
     public const int Waiting = 1024;
 
-    /// <summary>Stands for an input or output that came after <see cref="TraceTextBytes"/>.</summary>
+    /// <summary>The placeholder that replaces an input or output once the trace has reached <see cref="TraceTextBytes"/>.</summary>
     public const string LeftOut = "[left out: the session's trace is full]";
 
-    /// <summary>A step within the limits, at most <paramref name="textLeft"/> bytes of input and output.</summary>
+    /// <summary>
+    /// Truncates a step to the limits. If its input and output still exceed <paramref name="textLeft"/> bytes, both are replaced with a placeholder.
+    /// </summary>
     public static TraceStep Fit(TraceStep step, int textLeft)
     {
         var fitted = step with
@@ -60,13 +64,16 @@ internal static class SessionLimits
             };
     }
 
-    /// <summary>Bytes that a step takes of <see cref="TraceTextBytes"/>.</summary>
+    /// <summary>Returns the number of bytes that a step counts toward <see cref="TraceTextBytes"/>.</summary>
     public static int TextBytes(TraceStep step) => BytesOf(step.Input) + BytesOf(step.Output);
 
-    /// <summary>Bytes of a text.</summary>
+    /// <summary>Returns the UTF-8 size of a string, or 0 for null and for <see cref="LeftOut"/>.</summary>
     public static int BytesOf(string? text) => text is null or LeftOut ? 0 : Encoding.UTF8.GetByteCount(text);
 
-    /// <summary>At most <paramref name="bytes"/> of <paramref name="text"/>, whole characters, and a mark that says how much is missing.</summary>
+    /// <summary>
+    /// Truncates <paramref name="text"/> to at most <paramref name="bytes"/> bytes at a character boundary and appends a marker with the number of bytes
+    /// removed.
+    /// </summary>
     private static string? Cut(string? text, int bytes)
     {
         if (text is null || BytesOf(text) is var all && all <= bytes)
@@ -81,6 +88,6 @@ internal static class SessionLimits
             kept += rune.Utf16SequenceLength;
         }
 
-        return $"{text.AsSpan(0, kept)}… [cut: {all - used} of {all} bytes]";
+        return $"{text.AsSpan(0, kept)}… [truncated: {all - used} of {all} bytes]";
     }
 }

@@ -5,12 +5,12 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>Which sessions there are, out of the journal: a session is an actor of its own, and there is no other list.</summary>
+/// <summary>Lists sessions by reading the journal. Each session is a separate actor, so no other index of sessions exists.</summary>
 public static class SessionList
 {
-    /// <summary>The newest sessions, the last one first.</summary>
-    /// <param name="options">The peer's.</param>
-    /// <param name="limit">Most of them.</param>
+    /// <summary>Returns the ids of the most recent sessions, newest first.</summary>
+    /// <param name="options">The peer's options.</param>
+    /// <param name="limit">The maximum number of sessions to return.</param>
     public static IReadOnlyList<SessionId> Newest(PeerOptions options, int limit)
     {
         using var journal = JournalAccess.Read(options, Journals.Default);

@@ -6,26 +6,31 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>An operation that its caller gave a name.</summary>
-/// <param name="Reserved">What was set aside for it.</param>
-/// <param name="Step">Its place in the trace; null while it is under way.</param>
-/// <param name="Answer">What it gave; null while it is under way and when that is lost; without outcome when it was too large to be kept.</param>
+/// <summary>An operation for which the caller supplied an idempotency key.</summary>
+/// <param name="Reserved">The operation's reservation.</param>
+/// <param name="Step">The operation's index in the trace, or null while it is in flight.</param>
+/// <param name="Answer">
+/// The cached result, or null if the operation is in flight or its result was lost. A result that was too large to cache has no outcome.
+/// </param>
 internal sealed record KeyedOperation(SessionEvents.AmountReserved Reserved, int? Step = null, KeptAnswer? Answer = null);
 
 /// <content>Idempotency keys. Each key's operation runs once, and its result is stored for retries.</content>
 internal sealed partial record SessionState
 {
-    /// <summary>They by their keys.</summary>
+    /// <summary>The operations that have an idempotency key, indexed by that key.</summary>
     public ImmutableDictionary<string, KeyedOperation> Keyed { get; private init; } =
         ImmutableDictionary.Create<string, KeyedOperation>(StringComparer.Ordinal);
 
-    /// <summary>Bytes of the outcomes in <see cref="Keyed"/>.</summary>
+    /// <summary>The total size of the cached outcomes in <see cref="Keyed"/>, in bytes.</summary>
     public int AnswerBytes { get; private init; }
 
-    /// <summary>The keys of those that have an outcome, by their steps: in a long session each call has the oldest give way.</summary>
+    /// <summary>
+    /// The idempotency keys that have a cached outcome, ordered by step. The order makes eviction cheap, because in a long session every call evicts the oldest
+    /// outcome.
+    /// </summary>
     private ImmutableSortedDictionary<int, string> WithOutcome { get; init; } = ImmutableSortedDictionary<int, string>.Empty;
 
-    /// <summary>With the operations of a snapshot.</summary>
+    /// <summary>Returns the state with the idempotent operations loaded from a snapshot.</summary>
     public SessionState WithKeyed(IReadOnlyList<KeyedOperation> operations) =>
         this with
         {
@@ -34,7 +39,7 @@ internal sealed partial record SessionState
             WithOutcome = operations.Where(o => o.Answer?.Outcome is not null).ToImmutableSortedDictionary(o => o.Step!.Value, o => o.Reserved.IdempotencyKey!),
         };
 
-    /// <summary>The reply to a recall; null when it must wait for an operation that is under way.</summary>
+    /// <summary>Returns the reply to a recall, or null if the recall must wait for an in-flight operation.</summary>
     public object? Find(SessionCommands.Recall recall)
     {
         if (!Keyed.TryGetValue(recall.IdempotencyKey, out var known))
@@ -47,7 +52,7 @@ internal sealed partial record SessionState
         {
             return new Refusal(
                 ErrorCodes.Conflict,
-                $"The session has another operation, or another input, under the idempotency key '{recall.IdempotencyKey}'; use a new key."
+                $"Idempotency key '{recall.IdempotencyKey}' was already used in this session with a different operation or input. Use a new key."
             );
         }
 
@@ -61,7 +66,7 @@ internal sealed partial record SessionState
     {
         if (!Keyed.TryGetValue(restore.IdempotencyKey, out var known) || known.Step is not { } at)
         {
-            return new Refusal(ErrorCodes.Conflict, $"The session has no completed operation under the idempotency key '{restore.IdempotencyKey}'.");
+            return new Refusal(ErrorCodes.Conflict, $"The session has no completed operation with idempotency key '{restore.IdempotencyKey}'.");
         }
 
         if (known.Answer is not null)
@@ -86,7 +91,7 @@ internal sealed partial record SessionState
         ).Keep(restored.IdempotencyKey, at, restored.Answer);
     }
 
-    /// <summary>An operation with a key is completed, and its step is the trace's last.</summary>
+    /// <summary>Records the completion of an operation if it has an idempotency key. The operation's step must be the last in the trace.</summary>
     private SessionState CompleteKey(SessionEvents.AmountReserved reserved, bool isTaken, KeptAnswer? answer) =>
         reserved.IdempotencyKey is not { } key ? this
         : isTaken ? Keep(key, Trace.Count - 1, answer)
@@ -116,6 +121,6 @@ internal sealed partial record SessionState
 
     private static KeptAnswer Small(KeptAnswer answer) => new() { Receipt = answer.Receipt };
 
-    /// <summary>What an answer counts of <see cref="SessionLimits.AnswersBytes"/>.</summary>
+    /// <summary>Returns the number of bytes that a cached result counts toward <see cref="SessionLimits.AnswersBytes"/>.</summary>
     public static int BytesOf(KeptAnswer? answer) => answer?.Outcome?.CalculateSize() ?? 0;
 }

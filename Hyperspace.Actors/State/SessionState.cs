@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>What a command leads to: at most one event, or a refusal; neither when all is as the command wants it already.</summary>
+/// <summary>The outcome of a session command: an event to persist, a refusal, or neither if the command changes nothing.</summary>
 internal readonly record struct SessionDecision(ISessionEvent? Event, Refusal? Refusal)
 {
     public static readonly SessionDecision Nothing;
@@ -19,54 +19,53 @@ internal readonly record struct SessionDecision(ISessionEvent? Event, Refusal? R
 }
 
 /// <summary>
-/// A session, pure: <see cref="Decide"/> never changes anything, <see cref="Apply"/> never refuses. Always
-/// <c>Spent + Reserved ≤ Max</c>: an amount is set aside before an operation and committed or released after it.
+/// The immutable state of a session. <see cref="Decide"/> validates a command without side effects, and <see cref="Apply"/> applies an event without validating
+/// it. The invariant <c>Spent + Reserved ≤ Max</c> always holds, because an amount is reserved before each operation and committed or released afterward.
 /// </summary>
 internal sealed partial record SessionState
 {
-    /// <summary>What it was begun with.</summary>
+    /// <summary>The event that began the session.</summary>
     public required SessionEvents.Begun Begun { get; init; }
 
-    /// <summary>How it ended.</summary>
+    /// <summary>The event that ended the session, or null if the session is active.</summary>
     public SessionEvents.Ended? Ended { get; init; }
 
-    /// <summary>Sum of the costs of all committed operations.</summary>
+    /// <summary>The total cost of all committed operations.</summary>
     public required Amount Spent { get; init; }
 
-    /// <summary>Sum of the open reservations.</summary>
+    /// <summary>The total amount of the open reservations.</summary>
     public required Amount Reserved { get; init; }
 
-    /// <summary>Reservations that are neither committed nor released.</summary>
+    /// <summary>The reservations that are neither committed nor released.</summary>
     public ImmutableDictionary<string, SessionEvents.AmountReserved> Open { get; init; } = ImmutableDictionary<string, SessionEvents.AmountReserved>.Empty;
 
-    /// <summary>Ids of reservations that are; each has one step in <see cref="Trace"/>.</summary>
+    /// <summary>The ids of committed and released reservations. Each has one step in <see cref="Trace"/>.</summary>
     public ImmutableHashSet<string> Completed { get; init; } = [];
 
-    /// <summary>What was done, in order.</summary>
+    /// <summary>The completed operations, in order.</summary>
     public ImmutableList<TraceStep> Trace { get; init; } = [];
 
     /// <summary>
-    /// Committed operations whose cost may still come back: the payer channel that will know, and the operation's place in
-    /// <see cref="Trace"/>.
+    /// The committed operations that may still be refunded, each with the payer channel to query and the operation's index in <see cref="Trace"/>.
     /// </summary>
     public ImmutableDictionary<string, (string ChannelKey, int Step)> Refundable { get; init; } =
         ImmutableDictionary.Create<string, (string, int)>(StringComparer.Ordinal);
 
-    /// <summary>Bytes of the inputs and outputs in <see cref="Trace"/>.</summary>
+    /// <summary>The total size of the inputs and outputs in <see cref="Trace"/>, in bytes.</summary>
     public int TraceTextBytes { get; init; }
 
-    /// <summary>What the guard remembers.</summary>
+    /// <summary>The guard's counters for rate limiting and loop detection.</summary>
     public GuardState Guard { get; init; } = GuardState.Empty;
 
-    /// <summary>What is neither spent nor reserved.</summary>
+    /// <summary>The part of the budget that is neither spent nor reserved.</summary>
     public Amount Remaining => Begun.Max - Spent - Reserved;
 
-    /// <summary>What a command leads to; <paramref name="state"/> is null before the session begins.</summary>
+    /// <summary>Validates a command and returns the resulting event or refusal. <paramref name="state"/> is null before the session begins.</summary>
     public static SessionDecision Decide(SessionState? state, ISessionMessage command, GuardPolicy policy, DateTimeOffset now) =>
         (state, command) switch
         {
             (null, SessionCommands.Begin begin) => DecideFirstBegin(begin, now),
-            (null, _) => new Refusal(ErrorCodes.SessionNotFound, $"There is no session '{command.SessionId}' on this peer; begin one first."),
+            (null, _) => new Refusal(ErrorCodes.SessionNotFound, $"Session '{command.SessionId}' was not found on this peer. Begin a session first."),
             (_, SessionCommands.Begin begin) => state.DecideRepeatedBegin(begin),
             (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.Own(reserve.Amount) }, policy, now),
             (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.Own(commit.Cost) }),
@@ -76,7 +75,7 @@ internal sealed partial record SessionState
             _ => SessionDecision.Nothing,
         };
 
-    /// <summary>The state after an event.</summary>
+    /// <summary>Returns the state after applying an event.</summary>
     public static SessionState Apply(SessionState? state, ISessionEvent happened) =>
         (state, happened) switch
         {
@@ -86,7 +85,7 @@ internal sealed partial record SessionState
                 Spent = Amount.Zero(begun.Max.Currency),
                 Reserved = Amount.Zero(begun.Max.Currency),
             },
-            (null, _) => throw new InvalidOperationException($"The session's journal starts with {happened.GetType().Name}."),
+            (null, _) => throw new InvalidOperationException($"Invalid session journal: unexpected first event {happened.GetType().Name}."),
             (_, SessionEvents.AmountReserved reserved) => state with
             {
                 Reserved = state.Reserved + reserved.Amount,
@@ -108,16 +107,19 @@ internal sealed partial record SessionState
             (_, SessionEvents.Released released) => state.Complete(released.ReservationId, released.Step, released.MayHaveRun, answer: null),
             (_, SessionEvents.Restored restored) => state.Restore(restored),
             (_, SessionEvents.Ended ended) => state with { Ended = ended },
-            _ => throw new InvalidOperationException($"The session's journal holds a second {happened.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Invalid session journal: duplicate {happened.GetType().Name} event."),
         };
 
-    /// <summary>The guard's answer to <see cref="SessionCommands.Check"/>.</summary>
+    /// <summary>Returns the guard's verdict for a <see cref="SessionCommands.Check"/> command.</summary>
     public GuardVerdict Check(SessionCommands.Check check, GuardPolicy policy, DateTimeOffset now) =>
         WhyNot(check.Operation, Own(check.EstimatedCost), null, policy, now) is { } refusal
             ? new GuardVerdict(false, refusal.Code, refusal.Message, Remaining)
             : new GuardVerdict(true, null, null, Remaining);
 
-    /// <summary>What a payer channel's word on a refundable operation leads to; null while it does not know, or when it says what cannot be.</summary>
+    /// <summary>
+    /// Returns the refund event for a payment status from a payer channel, or null if the refund is still undetermined or the status is inconsistent with the
+    /// session.
+    /// </summary>
     public SessionEvents.Refunded? DecideRefund(PaymentStatus payment) =>
         payment is { MayBeRefunded: false, Outcome: not PaymentOutcome.Unknown }
         && Refundable.TryGetValue(payment.RequestId, out var refundable)
@@ -126,7 +128,7 @@ internal sealed partial record SessionState
             ? new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount)
             : null;
 
-    /// <summary>The session as callers see it.</summary>
+    /// <summary>Returns the view of the session that is sent to callers.</summary>
     public SessionView View(bool withTrace) =>
         new(
             Begun.Id,
@@ -143,13 +145,14 @@ internal sealed partial record SessionState
     private static SessionDecision DecideFirstBegin(SessionCommands.Begin begin, DateTimeOffset now)
     {
         if (begin.SessionId.Value.Length is 0 or > SessionLimits.NameCharacters || begin.AgentId?.Length > SessionLimits.NameCharacters)
-            return new Refusal(ErrorCodes.InvalidParams, $"A session id has 1 to {SessionLimits.NameCharacters} characters, an agent id at most as many.");
+            return new Refusal(ErrorCodes.InvalidParams, $"Invalid id: a session id must have 1 to {SessionLimits.NameCharacters} characters, and an agent id at most "
+                + $"{SessionLimits.NameCharacters}.");
         if (begin.Max.MicroUnits > Amount.MaxMicroUnits)
-            return new Refusal(ErrorCodes.InvalidAmount, $"The budget is over the largest amount, {Amount.MaxMicroUnits} millionths; take a smaller one.");
+            return new Refusal(ErrorCodes.InvalidAmount, $"The budget exceeds the maximum amount of {Amount.MaxMicroUnits} micro-units. Use a smaller budget.");
         return SessionLimits.BytesOf(begin.Context) > SessionLimits.ContextBytes
             ? new Refusal(
                 ErrorCodes.TooLarge,
-                $"The context has more than {SessionLimits.ContextBytes} bytes; keep what is large elsewhere and name it in the context."
+                $"The context exceeds {SessionLimits.ContextBytes} bytes. Store large data elsewhere and reference it in the context."
             )
             : SessionDecision.Of(new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now));
     }
@@ -157,9 +160,9 @@ internal sealed partial record SessionState
     private SessionDecision DecideRepeatedBegin(SessionCommands.Begin begin) =>
         (begin.AgentId, begin.Max, begin.Context) == (Begun.AgentId, Begun.Max, Begun.Context)
             ? SessionDecision.Nothing
-            : new Refusal(ErrorCodes.Conflict, $"The session '{begin.SessionId}' was begun on other terms; use another id.");
+            : new Refusal(ErrorCodes.Conflict, $"Session '{begin.SessionId}' already exists with a different agent, budget or context. Use another id.");
 
-    // What costs nothing fits a budget in any currency.
+    // A zero amount is valid against a budget in any currency.
     private Amount Own(Amount amount) => amount.IsZero ? Amount.Zero(Begun.Max.Currency) : amount;
 
     private SessionDecision DecideReserve(SessionCommands.Reserve reserve, GuardPolicy policy, DateTimeOffset now)
@@ -168,13 +171,13 @@ internal sealed partial record SessionState
         {
             return (open.Amount, open.Operation, open.ChannelKey) == (reserve.Amount, reserve.Operation, reserve.ChannelKey)
                 ? SessionDecision.Nothing
-                : new Refusal(ErrorCodes.Conflict, $"The reservation '{reserve.ReservationId}' is open for something else; use another id.");
+                : new Refusal(ErrorCodes.Conflict, $"Reservation '{reserve.ReservationId}' is already open with a different amount, operation or channel. Use another id.");
         }
 
         if (Completed.Contains(reserve.ReservationId))
-            return new Refusal(ErrorCodes.Conflict, $"The reservation '{reserve.ReservationId}' is completed already; use another id.");
+            return new Refusal(ErrorCodes.Conflict, $"Reservation '{reserve.ReservationId}' is already completed. Use another id.");
         if (reserve.IdempotencyKey is { } key && Keyed.ContainsKey(key))
-            return new Refusal(ErrorCodes.Conflict, $"The session has an operation under the idempotency key '{key}'; recall it, or use a new key.");
+            return new Refusal(ErrorCodes.Conflict, $"Idempotency key '{key}' is already in use in this session. Recall that operation, or use a new key.");
         if (WhyNot(reserve.Operation, reserve.Amount, reserve.InputHash, policy, now) is { } refusal)
             return refusal;
         if (
@@ -187,15 +190,15 @@ internal sealed partial record SessionState
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
-                $"A reservation's id, operation and idempotency key have 1 to {SessionLimits.NameCharacters} characters, its channel and "
-                    + "input hash at most as many."
+                $"Invalid reservation: the id, operation and idempotency key must have 1 to {SessionLimits.NameCharacters} characters, and the "
+                    + $"channel and input hash at most {SessionLimits.NameCharacters}."
             );
         }
 
         if (Open.Count + Trace.Count >= SessionLimits.Steps)
-            return new Refusal(ErrorCodes.TooLarge, $"The session has {SessionLimits.Steps} steps, the most that it keeps; begin another one.");
+            return new Refusal(ErrorCodes.TooLarge, $"The session has reached the maximum of {SessionLimits.Steps} steps. Begin a new session.");
         if (Open.Count >= SessionLimits.OpenReservations)
-            return new Refusal(ErrorCodes.RateLimited, $"The session has {SessionLimits.OpenReservations} operations under way; wait for some of them.");
+            return new Refusal(ErrorCodes.RateLimited, $"The session has reached the maximum of {SessionLimits.OpenReservations} in-flight operations. Wait for some to complete.");
         var (id, amount, operation) = (reserve.ReservationId, reserve.Amount, reserve.Operation);
         return SessionDecision.Of(
             new SessionEvents.AmountReserved(id, amount, operation, reserve.ChannelKey, reserve.InputHash, now) { IdempotencyKey = reserve.IdempotencyKey }
@@ -213,7 +216,7 @@ internal sealed partial record SessionState
         return commit.Cost > open.Amount
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
-                $"The operation cost {commit.Cost}, but only {open.Amount} is set aside for it; reserve the whole price before."
+                $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first."
             )
             : SessionDecision.Of(
                 new SessionEvents.Committed(commit.ReservationId, Fit(commit.Step, commit.Cost))
@@ -245,7 +248,7 @@ internal sealed partial record SessionState
         return SessionLimits.BytesOf(end.Result) > SessionLimits.ContextBytes
             ? new Refusal(
                 ErrorCodes.TooLarge,
-                $"The result has more than {SessionLimits.ContextBytes} bytes; keep what is large elsewhere and name it in the result."
+                $"The result exceeds {SessionLimits.ContextBytes} bytes. Store large data elsewhere and reference it in the result."
             )
             : SessionDecision.Of(new SessionEvents.Ended(end.Result, now));
     }
@@ -253,7 +256,7 @@ internal sealed partial record SessionState
     private Refusal? WhyNot(string operation, Amount cost, string? inputHash, GuardPolicy policy, DateTimeOffset now)
     {
         if (Ended is not null)
-            return new Refusal(ErrorCodes.SessionEnded, $"The session '{Begun.Id}' has ended; begin another one.");
+            return new Refusal(ErrorCodes.SessionEnded, $"Session '{Begun.Id}' has ended. Begin a new session.");
         if (cost.Currency != Begun.Max.Currency)
             return OtherCurrency(cost);
         if (policy.Check(Guard, operation, inputHash, now) is { } refusal)
@@ -261,8 +264,8 @@ internal sealed partial record SessionState
         return cost > Remaining
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
-                $"{cost} is needed, but only {Remaining} of the session's {Begun.Max} is left; "
-                    + "begin a session with a larger budget, or use a cheaper operation."
+                $"The operation requires {cost}, but only {Remaining} of the session's {Begun.Max} budget remains. "
+                    + $"Begin a session with a larger budget, or use a cheaper operation."
             )
             : null;
     }
@@ -294,7 +297,7 @@ internal sealed partial record SessionState
         {
             Refundable = rest,
             Spent = Spent - refunded.Amount,
-            Trace = Trace.SetItem(index, step with { Cost = step.Cost - refunded.Amount, Error = $"{step.Error} {refunded.Amount} was given back." }),
+            Trace = Trace.SetItem(index, step with { Cost = step.Cost - refunded.Amount, Error = $"{step.Error} {refunded.Amount} was refunded." }),
         };
     }
 
@@ -303,11 +306,12 @@ internal sealed partial record SessionState
     private Refusal OtherCurrency(Amount amount) =>
         new(
             ErrorCodes.InvalidAmount,
-            $"The session's budget is in {Begun.Max.Currency}, not in {amount.Currency}; use an operation that is priced in {Begun.Max.Currency}."
+            $"The session's budget is in {Begun.Max.Currency}, but the amount is in {amount.Currency}. "
+                + $"Use an operation that is priced in {Begun.Max.Currency}."
         );
 
     private static Refusal NoReservation(string id) =>
-        new(ErrorCodes.Conflict, $"The session has no reservation '{id}'; reserve before you commit or release.");
+        new(ErrorCodes.Conflict, $"Reservation '{id}' was not found in this session. Reserve an amount before committing or releasing it.");
 
     private static bool IsBadName(string name) => name.Length is 0 or > SessionLimits.NameCharacters;
 }

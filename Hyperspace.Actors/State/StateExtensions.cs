@@ -8,34 +8,38 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>How sessions are kept.</summary>
+/// <summary>Options for sessions: timeouts, snapshots and the guard policy.</summary>
 public sealed record SessionOptions
 {
-    /// <summary>What operations the guard lets through.</summary>
+    /// <summary>The policy that determines which operations are allowed.</summary>
     public GuardPolicy Guard { get; init; } = new();
 
-    /// <summary>A session that receives nothing for so long, and has no open reservation, leaves memory.</summary>
+    /// <summary>
+    /// The session idle timeout. A session that has no open reservation and receives no message for this long is passivated. The session does not end, and the
+    /// next message reloads it.
+    /// </summary>
     public TimeSpan IdleAfter { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>Fewest events between two snapshots; in a long session there are more.</summary>
+    /// <summary>The minimum number of events between two snapshots. Long sessions take snapshots less often.</summary>
     public int SnapshotEvery { get; init; } = 250;
 
-    /// <summary>How long after a payer channel did not know a payment's outcome it is asked again; doubles each time.</summary>
+    /// <summary>The initial delay before a payer channel is polled again for a payment with an unknown outcome. The delay doubles after each attempt.</summary>
     public TimeSpan FirstResolveDelay { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>The longest such delay.</summary>
+    /// <summary>The maximum delay between polls for a payment's outcome.</summary>
     public TimeSpan LastResolveDelay { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// In a cluster: how long after its reservation a payment by hand that has not ended is asked for. None takes so long while its process lives.
+    /// The time after its reservation at which an unfinished manual payment is polled. Applies only in a cluster. A payment takes this long only if its process
+    /// has failed.
     /// </summary>
     public TimeSpan PaymentTimeout { get; init; } = TimeSpan.FromSeconds(75);
 }
 
-/// <summary>Wires sessions into the system.</summary>
+/// <summary>Extension methods that add sessions to the actor system.</summary>
 public static class StateExtensions
 {
-    /// <summary>An id for a new session, which starts without a look into the journal.</summary>
+    /// <summary>Creates an id for a new session and marks its journal as empty, so that the session starts without a journal read.</summary>
     public static SessionId NewSessionId(this ActorSystem system)
     {
         var id = new SessionId($"ses_{Guid.CreateVersion7():N}");
@@ -44,8 +48,8 @@ public static class StateExtensions
     }
 
     /// <summary>
-    /// Registers the region of sessions as <see cref="ActorKeys.Sessions"/>. Reservations that a crash left open are
-    /// completed through <see cref="ActorKeys.PayerChannels"/>, which may be registered later. Needs a <see cref="TimeProvider"/>.
+    /// Registers the session region as <see cref="ActorKeys.Sessions"/>. Reservations left open by a crash are completed through
+    /// <see cref="ActorKeys.PayerChannels"/>, which may be registered later. Requires a <see cref="TimeProvider"/> service.
     /// </summary>
     public static AkkaConfigurationBuilder WithSessions(this AkkaConfigurationBuilder builder, SessionOptions? options = null) =>
         builder
@@ -58,7 +62,8 @@ public static class StateExtensions
                     var time = services.GetService<TimeProvider>();
                     return id => ActorProps.Of(() => new SessionActor(id, kept, time, registry));
                 },
-                // Akka drops what has no entity id, and its sender would wait in vain: this one never begins, and says that it is not there.
+                // Akka drops messages without an entity id, so the sender would never get a reply. Route them to a placeholder session that never begins and
+                // replies "not found".
                 EntityExtensions.IdOf<ISessionMessage>(message => message.SessionId.Value is { Length: > 0 } id ? id : "-")
             );
 }

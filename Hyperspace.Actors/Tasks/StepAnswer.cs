@@ -9,17 +9,17 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>What a worker's answer means for a step. Pure.</summary>
-/// <param name="End">How the attempt ended; null: it has not, and the same call is made again for its answer.</param>
-/// <param name="Output">JSON text of what it gave.</param>
-/// <param name="Error">Why it failed.</param>
-/// <param name="Cost">What was paid.</param>
+/// <summary>The outcome of one attempt at a step, derived from the worker's response.</summary>
+/// <param name="End">How the attempt ended, or null if the outcome is unknown and the same call must be retried to obtain it.</param>
+/// <param name="Output">The step's output as JSON text, or null if the attempt did not succeed.</param>
+/// <param name="Error">The error, or null if the attempt succeeded.</param>
+/// <param name="Cost">The amount paid for the attempt.</param>
 internal sealed record StepAnswer(StepEnd? End, string? Output, string? Error, Amount Cost)
 {
-    /// <summary>Its worker can't be reached, or asked whether it was paid.</summary>
+    /// <summary>Whether the worker cannot be reached, or cannot be queried for the status of the payment.</summary>
     public bool IsLost => End is null && Error?.StartsWith(ErrorCodes.Timeout, StringComparison.Ordinal) != true;
 
-    // The worker has not begun, or says that it can't just now: the step did not fail by it.
+    // The worker did not start the step or is temporarily unavailable. These errors do not count as failures of the step.
     private static readonly FrozenSet<string> Declining = FrozenSet.ToFrozenSet(
         [
             ErrorCodes.RateLimited,
@@ -34,22 +34,22 @@ internal sealed record StepAnswer(StepEnd? End, string? Output, string? Error, A
         StringComparer.Ordinal
     );
 
-    // Another worker would meet the same.
+    // Any other worker would fail with the same error.
     private static readonly FrozenSet<string> Final = FrozenSet.ToFrozenSet(
         [ErrorCodes.BudgetExceeded, ErrorCodes.SessionEnded, ErrorCodes.SessionNotFound, ErrorCodes.OperationDenied, ErrorCodes.LoopDetected],
         StringComparer.Ordinal
     );
 
-    // Nobody knows what became of the call: whoever makes another one may pay twice.
+    // The outcome of the call is unknown, so calling another worker could pay twice.
     private static readonly FrozenSet<string> Open = FrozenSet.ToFrozenSet(
         [ErrorCodes.Timeout, ErrorCodes.PaymentPending, ErrorCodes.PeerUnreachable, ErrorCodes.JournalFailed],
         StringComparer.Ordinal
     );
 
-    /// <summary>What the answer to a call or a task means.</summary>
-    /// <param name="answer"><see cref="InvocationResult"/>, <see cref="TaskView"/> or <see cref="Refusal"/>.</param>
-    /// <param name="schema">What the output must fit; null: any does.</param>
-    /// <param name="none">Nothing, in the task's currency.</param>
+    /// <summary>Converts the response to a tool call or subtask into a step result.</summary>
+    /// <param name="answer">An <see cref="InvocationResult"/>, <see cref="TaskView"/> or <see cref="Refusal"/>.</param>
+    /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>
+    /// <param name="none">A zero amount in the task's currency.</param>
     public static StepAnswer Of(object answer, string? schema, Amount none) =>
         answer switch
         {
@@ -61,9 +61,9 @@ internal sealed record StepAnswer(StepEnd? End, string? Output, string? Error, A
                 In(none, result.Cost)
             ),
             TaskView { Status: WorkStatus.Completed } done => Checked(done.Output ?? "null", schema, done.Spent),
-            TaskView task => new StepAnswer(StepEnd.Failed, null, task.Error ?? $"{ErrorCodes.ToolFailed}: The part was canceled.", task.Spent),
+            TaskView task => new StepAnswer(StepEnd.Failed, null, task.Error ?? $"{ErrorCodes.ToolFailed}: The subtask was canceled.", task.Spent),
             Refusal refusal => new StepAnswer(EndOf(refusal.Code), null, $"{refusal.Code}: {refusal.Message}", none),
-            _ => throw new InvalidOperationException($"A step is not answered with {answer.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Unexpected response type for a step: {answer.GetType().Name}."),
         };
 
     private static StepEnd? EndOf(string code) =>
@@ -76,9 +76,10 @@ internal sealed record StepAnswer(StepEnd? End, string? Output, string? Error, A
     {
         if (Encoding.UTF8.GetByteCount(output) is var bytes && bytes > TaskLimits.OutputBytes)
         {
-            var error = $"{ErrorCodes.TooLarge}: The step gave {bytes} bytes, and at most {TaskLimits.OutputBytes} are kept; ask for less, or for an address.";
+            var error = $"{ErrorCodes.TooLarge}: The step's output is {bytes} bytes; the maximum is {TaskLimits.OutputBytes}. "
+                + $"Request less data, or request a URL instead.";
 
-            // It was paid for, and another worker would give, and be paid for, as much.
+            // Do not retry. The call was paid for, and another worker would charge for an equally large output.
             return new StepAnswer(StepEnd.Final, null, error, cost);
         }
 
@@ -94,8 +95,8 @@ internal sealed record StepAnswer(StepEnd? End, string? Output, string? Error, A
             : new StepAnswer(
                 StepEnd.Failed,
                 null,
-                $"{ErrorCodes.ToolFailed}: What the worker gave is not as the plan wants it: "
-                    + $"{string.Join("; ", errors).Replace("(the parameters)", "it", StringComparison.Ordinal)}.",
+                $"{ErrorCodes.ToolFailed}: The worker's output does not match the step's output schema: "
+                    + $"{string.Join("; ", errors).Replace("(the parameters)", "the output", StringComparison.Ordinal)}.",
                 cost
             );
     }

@@ -10,33 +10,35 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Who is to do a step, and with what.</summary>
-/// <param name="StepId">The step.</param>
-/// <param name="Worker">The tool; null: the step is a plan of its own.</param>
-/// <param name="Input">JSON text: a tool's parameters, or the plan's input.</param>
-/// <param name="Price">What it costs, as far as that is known.</param>
+/// <summary>The worker and input selected for a step.</summary>
+/// <param name="StepId">The id of the step.</param>
+/// <param name="Worker">The tool to call, or null if the step is a nested plan.</param>
+/// <param name="Input">The tool's parameters or the nested plan's input, as JSON text.</param>
+/// <param name="Price">The worker's price, or null if it is unknown.</param>
 internal sealed record StepRouted(string StepId, ToolId? Worker, string Input, Amount? Price = null);
 
-/// <summary>Carries steps out: finds a worker, and calls it under a key of its own, so that a repeated call is the same one.</summary>
+/// <summary>
+/// Executes the steps of a task. Each attempt selects a worker and calls it with a unique idempotency key, so retrying the call does not run it twice.
+/// </summary>
 internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
 {
-    /// <summary>One call of a tool; a step that takes longer is asked after again.</summary>
+    /// <summary>The maximum duration of one tool call. If a step takes longer, the call is repeated with the same idempotency key.</summary>
     public static readonly TimeSpan LongestCall = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
 
-    /// <summary>The id of the part that a step's plan is.</summary>
+    /// <summary>Returns the id of the subtask for one attempt at a step.</summary>
     public static TaskId PartOf(TaskId task, string stepId, int attempt) =>
         new("task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{task}/{stepId}/{attempt}")).AsSpan(0, 16)));
 
-    /// <summary>A hash of what a task is to do, by which it is recognised among those that it is a part of.</summary>
+    /// <summary>Hashes a task's type, plan and input. The hash is used to detect a task that repeats one of its ancestors.</summary>
     public static string FingerprintOf(TaskRequest request) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{request.TaskType}\n{request.Plan}\n{request.Input}")).AsSpan(0, 8));
 
-    /// <summary>Finds who does a step: a <see cref="StepRouted"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="state">The task.</param>
-    /// <param name="step">The step.</param>
-    /// <param name="declined">Who would not take it just now.</param>
+    /// <summary>Selects the worker for a step. Returns a <see cref="StepRouted"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="state">The state of the task.</param>
+    /// <param name="step">The step to route.</param>
+    /// <param name="declined">The workers that recently declined the step.</param>
     public async Task<object> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined)
     {
         var (input, refusal) = StepInput.Resolve(step.Step.Input, state.OutputOf);
@@ -55,7 +57,7 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
             var tool = new ToolId(step.Step.Work);
             return step.Failed.IsEmpty && !declined.Contains(tool)
                 ? new StepRouted(step.Step.Id, tool, input)
-                : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error ?? "The tool can't be reached.");
+                : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error ?? "The tool is unreachable.");
         }
 
         var left = LimitOf(state, step);
@@ -72,11 +74,11 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
         };
     }
 
-    /// <summary>Does a step that was started, or learns what came of it if it was begun before: an answer for <see cref="StepAnswer.Of"/>.</summary>
+    /// <summary>Executes a started step, or retrieves its outcome if it was already executed. Returns a response for <see cref="StepAnswer.Of"/>.</summary>
     public Task<object> CallAsync(TaskState state, StepState step) =>
         step.Worker is { } worker ? CallToolAsync(state, step, worker) : RunPartAsync(state, step);
 
-    /// <summary>Tells who does a step that nobody waits for it any more.</summary>
+    /// <summary>Sends a cancellation to the worker or subtask that is executing a step.</summary>
     public async Task CancelAsync(TaskId task, StepState step)
     {
         var part = PartOf(task, step.Step.Id, step.Attempt);
@@ -90,7 +92,7 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
         }
     }
 
-    // Nobody else may do the step: a tool that is busy is waited for, and one that is too dear stays so.
+    // The step names one tool, so there is no alternative. Waiting helps if the tool is busy, but not if it is too expensive.
     private static bool IsBusy(string? error) =>
         error?.StartsWith(ErrorCodes.RateLimited, StringComparison.Ordinal) == true
         || error?.StartsWith(ErrorCodes.BridgeStarting, StringComparison.Ordinal) == true;
@@ -105,7 +107,7 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
             IdempotencyKey = $"{step.Step.Id}.{step.Attempt}",
             Traceparent = state.Begun.Request.Traceparent,
 
-            // What it cost when it was chosen: one that has become dearer is compared with the others again.
+            // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),
         };
         return await services.AskAsync<ActorKeys.Tools>(invoke, timeout + Grace).ConfigureAwait(false);
@@ -131,7 +133,7 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
             : await services.AskAsync<ActorKeys.Tasks>(new TaskCommands.Wait(part), TimeLeft(state) + Grace).ConfigureAwait(false);
     }
 
-    // Only a plan that is itself a reference is another step's to give; references inside it are to its own steps.
+    // Resolve the plan only if it is itself a reference to another step's output. References inside a plan point to that plan's own steps.
     private static (string? Plan, Refusal? Refusal) PlanOf(TaskState state, StepState step) =>
         PlanReader.IsReference(StrictJson.ParseNode(step.Step.Work)) ? StepInput.Resolve(step.Step.Work, state.OutputOf) : (step.Step.Work, null);
 
@@ -142,8 +144,8 @@ internal sealed class StepCalls(TaskServices services, WorkerSearch workers)
     }
 
     /// <summary>
-    /// The most that a step may cost. A worker has a price, and the session sees to it that it is covered; a plan gets its share of what is left, less a tenth
-    /// for what comes after.
+    /// Returns the maximum cost of a step. A worker has a price, which the session checks against the budget. A nested plan gets an equal share of the
+    /// remaining budget, after 10% is held back for later steps.
     /// </summary>
     private static Amount LimitOf(TaskState state, StepState step)
     {

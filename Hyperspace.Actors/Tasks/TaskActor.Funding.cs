@@ -26,11 +26,11 @@ internal sealed partial class TaskActor
             return;
         }
 
-        // Its steps belong to it, also after a restart.
+        // Store the traceparent so that steps stay in the task's trace after a restart.
         _trace = PeerTelemetry.StartTask(request);
         request = request with { Traceparent = _trace?.Id ?? request.Traceparent };
 
-        // Written and funded at once. What a crash leaves of it is found by the session that pays: it asks for this task.
+        // Persist and fund concurrently. If a crash interrupts this, the paying session resolves its open reservation by querying this task.
         var begun = new TaskEvents.Begun(_id, request, request.Budget!.Value, Now);
         Fund(begun);
         Happened(begun, () =>
@@ -59,7 +59,7 @@ internal sealed partial class TaskActor
         _isFunding = false;
         if (_state!.Ended is not null)
         {
-            // Ended in the meantime; settling gives the budget back.
+            // The task ended while it was being funded. Settlement releases the budget.
             if (funding.Refusal is { } late)
             {
                 _runners.ForEach(runner => runner.Tell(late));
@@ -70,7 +70,7 @@ internal sealed partial class TaskActor
         }
         else if (funding.Refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } && _runners.Count == 0)
         {
-            // After a restart there is nobody to tell; the session is asked again.
+            // After a restart no caller is waiting for the error, so retry the funding.
             Timers.StartSingleTimer(nameof(Funding), new Retry(""), LastPause);
         }
         else if (funding.Refusal is { } refusal)
@@ -111,7 +111,7 @@ internal sealed partial class TaskActor
                     {
                         if (e is not OperationCanceledException)
                         {
-                            Log.Error(e, "The task {0} could not be settled; it is tried again.", _id);
+                            Log.Error(e, "Settlement of task {0} failed; retrying.", _id);
                         }
 
                         return new SpentKnown(null, false);
@@ -145,7 +145,7 @@ internal sealed partial class TaskActor
             .Registry.Get<TasksExtensions.TaskLists>()
             .Tell(new TaskListMessages.Close(new(_id, _state!.Ended!.Status, _state.Ended.At, TaskRecording.OutcomesOf(_state))), Self);
 
-    /// <summary>A task that is in the list, and settled or never begun: the list has not heard of it.</summary>
+    /// <summary>Closes the list entry of a task that is already settled or never began but is still listed as open.</summary>
     private void CloseUnbegun()
     {
         if (_state is { Spent: not null })

@@ -35,18 +35,18 @@ internal sealed partial class TaskActor
                     }
                     else
                     {
-                        // Called as soon as the budget is set aside.
+                        // The worker is called once the budget is reserved.
                         _efforts.Remove(routed.StepId);
                     }
                 });
                 break;
             case Refusal { Code: ErrorCodes.RateLimited or ErrorCodes.Timeout or ErrorCodes.JournalFailed }:
-                // All are busy: whoever was is asked again after a pause, until the task's time is over.
-                Pause(step, effort with { Declined = [], Progress = "waits for a free worker" });
+                // All workers are busy. Retry them with backoff until the task times out.
+                Pause(step, effort with { Declined = [], Progress = "waiting for a free worker" });
                 break;
             case Refusal { Code: ErrorCodes.NotFound } when Now - (effort.LookingSince ?? Now) < (step.Attempt == 0 ? JoinTime : Lease):
-                // A peer that has just started does not know everybody yet; a worker that was there may come back.
-                Pause(step, effort with { LookingSince = effort.LookingSince ?? Now, Progress = "looks for a worker" });
+                // A peer that has just started has not discovered every worker yet, and a worker that disconnected may return.
+                Pause(step, effort with { LookingSince = effort.LookingSince ?? Now, Progress = "searching for a worker" });
                 break;
             case Refusal refusal:
                 StepEnded(step, new StepAnswer(StepEnd.Final, null, $"{refusal.Code}: {refusal.Message}", Amount.Zero(_state.Begun.Budget.Currency)));
@@ -72,8 +72,8 @@ internal sealed partial class TaskActor
         var answer = StepAnswer.Of(called.Answer, step.Step.OutputSchema, Amount.Zero(state.Begun.Budget.Currency));
         if (answer.End is null)
         {
-            // It may still be done, or be paid for: the same call is made again, for what came of it. Only whoever is lost for long is replaced, if there is
-            // somebody else.
+            // The call may still be running or already paid for, so repeat the same call to get its outcome. Replace the worker only if it stays unreachable
+            // and another worker is available.
             var lostSince = answer.IsLost ? effort.LostSince ?? Now : (DateTimeOffset?)null;
             if (step.Worker is { } lost && Now - (lostSince ?? Now) >= Lease)
             {
@@ -176,14 +176,14 @@ internal sealed partial class TaskActor
         }
     }
 
-    /// <summary>Nobody waits for these steps any more, nor for what this peer's agents have begun for them.</summary>
+    /// <summary>Cancels the running steps and any subtasks that local agents started for them.</summary>
     private void CancelSteps(List<StepState> running)
     {
         running.ForEach(step => PipeToSelf(_calls.CancelAsync(_id, step), _ => new TaskListMessages.Noted(_id)));
         _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.SessionOf(_id)), ActorRefs.NoSender);
     }
 
-    /// <summary>What this process does for a step just now; a restart begins it anew.</summary>
+    /// <summary>The in-memory retry and progress state of a step. The state is reset on restart.</summary>
     private sealed record StepEffort
     {
         public TimeSpan Pause { get; init; } = FirstPause;
@@ -192,10 +192,10 @@ internal sealed partial class TaskActor
 
         public string? Progress { get; init; }
 
-        /// <summary>Since when nobody is known who could do it; null: somebody was.</summary>
+        /// <summary>The time since which no worker has been found for the step, or null if a worker was found.</summary>
         public DateTimeOffset? LookingSince { get; init; }
 
-        /// <summary>Since when the worker can't be reached; null: it could be.</summary>
+        /// <summary>The time since which the worker has been unreachable, or null if it is reachable.</summary>
         public DateTimeOffset? LostSince { get; init; }
     }
 

@@ -12,23 +12,23 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Messages of tasks to themselves and their like.</summary>
+/// <summary>Internal messages that are sent to task actors.</summary>
 internal static class TaskMessages
 {
-    /// <summary>Starts a task that a crash interrupted. No answer.</summary>
+    /// <summary>Resumes a task that a crash interrupted. No reply is sent.</summary>
     public sealed record Resume(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>What a worker says of a step. No answer.</summary>
-    /// <param name="TaskId">The task.</param>
-    /// <param name="StepId">The step.</param>
-    /// <param name="Peer">The worker's peer.</param>
-    /// <param name="Progress">A sentence.</param>
+    /// <summary>A worker's progress report for a step. No reply is sent.</summary>
+    /// <param name="TaskId">The id of the task.</param>
+    /// <param name="StepId">The id of the step.</param>
+    /// <param name="Peer">The id of the worker's peer.</param>
+    /// <param name="Progress">A short description of the progress.</param>
     public sealed record Progressed(TaskId TaskId, string StepId, string Peer, string Progress) : ITaskMessage;
 }
 
 /// <summary>
-/// One task: journals what it is about to do, does it, and journals what came of it. Whatever was begun before a crash is asked after by the key that it was
-/// begun under, and neither run nor paid again.
+/// The persistent actor for one task. The actor persists each step before executing it, and then persists the outcome. After a crash, a started step is resumed
+/// with its original idempotency key, so it is neither run nor paid for twice.
 /// </summary>
 internal sealed partial class TaskActor : JournaledActor, IWithTimers
 {
@@ -81,7 +81,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         Command<SettlingDelayed>(_ => TellWaiters());
         Command<Terminated>(gone =>
         {
-            // A handler that returns false would be none, and the watcher's end that of the task's actor.
+            // Use a block body. A handler that returns false leaves Terminated unhandled, which would stop this actor when a watcher stops.
             _watchers.Remove(gone.ActorRef);
         });
         Command<TaskListMessages.Noted>(_ => { });
@@ -91,7 +91,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
-    /// <summary>A task's persistence id.</summary>
+    /// <summary>Returns the persistence id of a task.</summary>
     public static string JournalOf(string id) => "task-" + id;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -99,7 +99,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
     protected override object Unwritten =>
         new Refusal(
             ErrorCodes.JournalFailed,
-            "The task could not be journalled; free some disk space, then ask for it again: what was begun is not paid twice."
+            "The task could not be persisted. Free some disk space, then request the task again. Steps that already started are not paid for twice."
         );
 
     private DateTimeOffset Now => _services.Time.GetUtcNow();
@@ -118,7 +118,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         foreach (var waiting in _runners.Concat(_waiters))
         {
             waiting.Tell(
-                new Refusal(ErrorCodes.PeerUnreachable, $"This peer stops. The task {_id} goes on when it runs again; recursive.get tells how it went.")
+                new Refusal(ErrorCodes.PeerUnreachable, $"This peer is stopping. Task {_id} resumes when the peer restarts. Call recursive.get for its outcome.")
             );
         }
 
@@ -140,7 +140,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
             StartDeadline();
             if (_state is { Ended: not null, Spent: null })
             {
-                // A crash may have come before they heard of it.
+                // A crash may have occurred before the workers received the cancellation.
                 CancelSteps([.. _state.Running()]);
             }
 
@@ -155,7 +155,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
             var (known, asked) = (state.Begun.Request, run.Request);
             if ((known.Input, known.TaskType, known.Plan, known.SessionId) != (asked.Input, asked.TaskType, asked.Plan, asked.SessionId))
             {
-                Sender.Tell(new Refusal(ErrorCodes.Conflict, $"The task {_id} is another one; use a new id."));
+                Sender.Tell(new Refusal(ErrorCodes.Conflict, $"Task {_id} already exists with a different request. Use a new id."));
             }
             else if (_isFunded || state.Ended is not null)
             {
@@ -177,7 +177,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>Takes the next step of the task: settles it when it has ended, else funds it and starts the steps that are ready.</summary>
+    /// <summary>Advances the task. Settles an ended task; otherwise funds the task and starts the steps that are ready.</summary>
     private void Continue()
     {
         var state = _state!;
@@ -194,7 +194,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
 
         if (state.Steps.Exists(step => step.Status == WorkStatus.Failed))
         {
-            // The whole has failed: what waits for a worker is not begun any more.
+            // The task has failed, so do not start steps that are still waiting for a worker.
             state.Steps.Where(step => step.Status == WorkStatus.Waiting).ToList().ForEach(step => _efforts.Remove(step.Step.Id));
         }
 
@@ -217,7 +217,10 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>Whoever waits hears of the end when the session that pays knows what it cost: its budget is right for the next call.</summary>
+    /// <summary>
+    /// Sends the final view to all waiting callers. Normally runs after the paying session has recorded the cost, so that its budget is correct for the
+    /// caller's next call.
+    /// </summary>
     private void TellWaiters()
     {
         _isToldOfEnd = true;
@@ -286,7 +289,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
 
     private void Over(List<StepState> running)
     {
-        Log.Info("Task {0} has ended: {1}{2}", _id, _state!.Ended!.Status, _state.Ended.Error is { } error ? ", " + error : "");
+        Log.Info("Task {0} ended: {1}{2}", _id, _state!.Ended!.Status, _state.Ended.Error is { } error ? ", " + error : "");
         PeerTelemetry.End(_trace, _state.Ended.Status == WorkStatus.Failed ? _state.Ended.Error ?? "" : null);
         PeerTelemetry.Tasks.Add(1, new KeyValuePair<string, object?>("hyperspace.task.status", $"{_state.Ended.Status}"));
         _efforts.Clear();
@@ -298,16 +301,16 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>A defect is an answer too: nothing waits for ever for one that does not come.</summary>
+    /// <summary>Pipes an asynchronous result to this actor. An unexpected exception becomes a refusal, so the task never waits forever.</summary>
     private void PipeToSelf<T>(Task<T> task, Func<object?, object> message) =>
         task.PipeTo(
             Self,
             success: answer => message(answer),
             failure: e =>
             {
-                Log.Error(e, "A part of the task {0} failed in a way that is a defect.", _id);
+                Log.Error(e, "Unexpected exception in an operation of task {0}.", _id);
 
-                return message(new Refusal(ErrorCodes.Internal, $"This peer failed on it: {e.Message}"));
+                return message(new Refusal(ErrorCodes.Internal, $"Internal error on this peer: {e.Message}"));
             }
         );
 
@@ -375,10 +378,11 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
 
     private TaskView View() => TaskRecording.ViewOf(_state!, id => _efforts.GetValueOrDefault(id)?.Progress);
 
-    private Refusal NotFound() => new(ErrorCodes.NotFound, $"There is no task '{_id}' on this peer; recursive.list shows those that there are.");
+    private Refusal NotFound() => new(ErrorCodes.NotFound, $"Task '{_id}' was not found on this peer. Call recursive.list to list the tasks.");
 
     private string TimedOut() =>
-        $"{ErrorCodes.Timeout}: The task did not end within {_state!.Begun.Request.Timeout.TotalMilliseconds:0} ms; what was done of it is in its output.";
+        $"{ErrorCodes.Timeout}: The task did not complete within {_state!.Begun.Request.Timeout.TotalMilliseconds:0} ms. "
+            + $"Its output contains the results of the completed steps.";
 
     private sealed record SettlingDelayed : INotInfluenceReceiveTimeout;
 

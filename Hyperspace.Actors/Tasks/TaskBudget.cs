@@ -6,8 +6,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks;
 
 /// <summary>
-/// A task's money: set aside in the session that pays, spent in a session of the task's own, and settled when all that its steps cost is known. Every call can
-/// be repeated after a crash.
+/// Manages a task's budget. The budget is reserved in the paying session, spent in the task's own session, and settled once the cost of every step is known.
+/// Every method is safe to retry after a crash.
 /// </summary>
 internal sealed class TaskBudget(TaskServices services)
 {
@@ -15,7 +15,7 @@ internal sealed class TaskBudget(TaskServices services)
     private static readonly TimeSpan RefundTime = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan LastLook = TimeSpan.FromMinutes(1);
 
-    /// <summary>The request with its budget, and with what the paying session says that it is a part of; or a <see cref="Refusal"/>.</summary>
+    /// <summary>Resolves a request's budget and lineage from the paying session. Returns the updated request or a <see cref="Refusal"/>.</summary>
     public async Task<object> PriceAsync(TaskRequest request)
     {
         if (request.SessionId is not { } payer)
@@ -32,24 +32,28 @@ internal sealed class TaskBudget(TaskServices services)
         return request with { Budget = request.Budget ?? session.Budget.Remaining, Lineage = lineage, IsShared = request.IsShared && !lineage.IsPrivate };
     }
 
-    /// <summary>Sets a task's budget aside in the session that pays; null when none does.</summary>
+    /// <summary>Creates the command that reserves a task's budget in the paying session. Returns null if the task has no paying session.</summary>
     public static SessionCommands.Reserve? Reservation(TaskEvents.Begun begun) =>
         begun.Request.SessionId is { } payer
             ? new SessionCommands.Reserve(payer, begun.Id.Value, begun.Budget, OperationOf(begun.Request), TaskCommands.ChannelPrefix + begun.Id)
             : null;
 
-    /// <summary>Begins the session that has a task's budget. This peer's own agents work in it.</summary>
+    /// <summary>Creates the command that begins the task's own session, which holds its budget. Local agents work in that session.</summary>
     public static SessionCommands.Begin Opening(TaskEvents.Begun begun) =>
         new(TaskServices.SessionOf(begun.Id), null, begun.Budget, WorkerInput.ContextOf(TaskRules.LineageOfParts(begun)));
 
-    /// <summary>Pays what a task cost out of what was set aside; the rest is free again. Null when no session pays.</summary>
-    /// <param name="begun">The task.</param>
-    /// <param name="spent">All that it cost.</param>
-    /// <param name="step">What the paying session's trace says of it.</param>
+    /// <summary>
+    /// Creates the command that commits a task's cost and releases the rest of its reservation. Returns null if the task has no paying session.
+    /// </summary>
+    /// <param name="begun">The event that began the task.</param>
+    /// <param name="spent">The total cost of the task.</param>
+    /// <param name="step">The step to record in the paying session's trace.</param>
     public static SessionCommands.Commit? Settlement(TaskEvents.Begun begun, Amount spent, TraceStep step) =>
         begun.Request.SessionId is { } payer ? new SessionCommands.Commit(payer, begun.Id.Value, spent, step) : null;
 
-    /// <summary>Sets the budget aside; null, or why that can't be. Nothing is spent before both sessions have answered.</summary>
+    /// <summary>
+    /// Reserves the budget and begins the task's session. Returns null on success, or the refusal. Nothing is spent until both sessions have replied.
+    /// </summary>
     public async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
         var reserved = Reservation(begun) is { } reserve ? services.AskSessionAsync(reserve) : Task.FromResult<object>(begun);
@@ -59,13 +63,13 @@ internal sealed class TaskBudget(TaskServices services)
     }
 
     /// <summary>
-    /// What the task cost, once no payment of it is open, and whether it read private files; the paying session has it then. What may still be given back of a
-    /// failed call is waited for a while.
+    /// Waits until none of the task's payments is open, then commits its cost to the paying session. Also waits a limited time for refunds of failed calls.
+    /// Returns the cost and whether the task read private files.
     /// </summary>
-    /// <param name="state">The ended task.</param>
-    /// <param name="delayed">Called when it has to wait, perhaps more than once.</param>
-    /// <param name="stopping">Cancelled when this peer stops.</param>
-    /// <exception cref="OperationCanceledException">This peer stops; it is done after its restart.</exception>
+    /// <param name="state">The state of the ended task.</param>
+    /// <param name="delayed">Called each time settlement has to wait.</param>
+    /// <param name="stopping">A token that is canceled when this peer stops.</param>
+    /// <exception cref="OperationCanceledException">This peer is stopping. Settlement resumes after the restart.</exception>
     public async Task<(Amount Spent, bool IsPrivate)> SettleAsync(TaskState state, Action delayed, CancellationToken stopping)
     {
         var begun = state.Begun;
@@ -84,7 +88,7 @@ internal sealed class TaskBudget(TaskServices services)
         );
         if (Settlement(begun, spent, step) is { } commit)
         {
-            // A task that could not be funded may have nothing set aside.
+            // A task whose funding failed may have no reservation.
             await UntilAsync(
                     () => services.AskSessionAsync(commit),
                     answer => answer is SessionView || (spent.IsZero && answer is Refusal { Code: not (ErrorCodes.Timeout or ErrorCodes.JournalFailed) }),

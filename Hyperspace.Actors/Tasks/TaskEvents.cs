@@ -4,44 +4,44 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Something that happened to a task and is journalled.</summary>
+/// <summary>A task event that is persisted to the journal.</summary>
 internal interface ITaskEvent;
 
-/// <summary>What a task's state is made of.</summary>
+/// <summary>The events from which a task's state is rebuilt.</summary>
 internal static class TaskEvents
 {
-    /// <summary>The task exists.</summary>
+    /// <summary>The task was created.</summary>
     public sealed record Begun(TaskId Id, TaskRequest Request, Amount Budget, DateTimeOffset At) : ITaskEvent;
 
-    /// <summary>A worker is asked to do a step; null: the step is a plan of its own.</summary>
+    /// <summary>An attempt at a step started. The worker is null if the step is a nested plan.</summary>
     public sealed record StepStarted(string StepId, int Attempt, ToolId? Worker, string Input, DateTimeOffset At) : ITaskEvent
     {
-        /// <summary>What it cost when it was chosen, in micro-units of the task's currency; null: not known.</summary>
+        /// <summary>The worker's price at the time of selection, in micro-units of the task's currency, or null if it is unknown.</summary>
         public ulong? PriceMicro { get; init; }
     }
 
-    /// <summary>An attempt at a step has ended.</summary>
+    /// <summary>An attempt at a step ended.</summary>
     public sealed record StepEnded(string StepId, int Attempt, StepEnd End, string? Output, string? Error, Amount Cost, DateTimeOffset At) : ITaskEvent;
 
-    /// <summary>The task is over. Steps that still run go on without it, and what they cost is known later.</summary>
+    /// <summary>The task ended. Steps that are still running may continue, and their cost is determined later.</summary>
     public sealed record Ended(WorkStatus Status, string? Error, DateTimeOffset At) : ITaskEvent;
 
-    /// <summary>All that the task cost is known.</summary>
+    /// <summary>The task's final cost was determined.</summary>
     public sealed record Settled(Amount Spent) : ITaskEvent;
 }
 
-/// <summary>How an attempt at a step ended.</summary>
+/// <summary>The outcome of an attempt at a step.</summary>
 internal enum StepEnd
 {
-    /// <summary>The step is done.</summary>
+    /// <summary>The step completed successfully.</summary>
     Done = 0,
 
-    /// <summary>Another worker may try.</summary>
+    /// <summary>The attempt failed, and the step may be retried with another worker.</summary>
     Failed = 1,
 
-    /// <summary>The worker did not take it: no failure of the step.</summary>
+    /// <summary>The worker declined the step. The attempt does not count as a failure.</summary>
     Declined = 2,
 
-    /// <summary>No worker could do it.</summary>
+    /// <summary>The step failed and is not retried, because no worker could complete it.</summary>
     Final = 3,
 }

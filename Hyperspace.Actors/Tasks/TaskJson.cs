@@ -4,11 +4,11 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>JSON texts of tasks: letters stay letters, for escapes would make six bytes of each.</summary>
+/// <summary>Serializes task JSON without escaping non-ASCII characters, because each escape takes six bytes.</summary>
 internal static class TaskJson
 {
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>The text of a value.</summary>
+    /// <summary>Returns the JSON text of a node.</summary>
     public static string ToText(this JsonNode? node) => node?.ToJsonString(Plain) ?? "null";
 }

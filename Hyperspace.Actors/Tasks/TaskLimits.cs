@@ -1,32 +1,32 @@
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>How large tasks may become.</summary>
+/// <summary>The size, concurrency and time limits of tasks.</summary>
 internal static class TaskLimits
 {
-    /// <summary>Most steps of one plan.</summary>
+    /// <summary>The maximum number of steps in one plan.</summary>
     public const int Steps = 64;
 
-    /// <summary>How deep tasks may be parts of tasks.</summary>
+    /// <summary>The maximum nesting depth of subtasks.</summary>
     public const int Levels = 4;
 
-    /// <summary>Steps of one task that are done at once.</summary>
+    /// <summary>The maximum number of steps of one task that run concurrently.</summary>
     public const int StepsAtOnce = 8;
 
-    /// <summary>Workers that may fail at a step before it has failed.</summary>
+    /// <summary>The maximum number of failed attempts before a step fails.</summary>
     public const int Tries = 3;
 
-    /// <summary>Largest plan and largest input, in bytes of UTF-8.</summary>
+    /// <summary>The maximum size of a plan and of an input, in UTF-8 bytes.</summary>
     public const int InputBytes = 256 * 1024;
 
-    /// <summary>Largest output of a step, in bytes of UTF-8.</summary>
+    /// <summary>The maximum size of a step's output, in UTF-8 bytes.</summary>
     public const int OutputBytes = 512 * 1024;
 
-    /// <summary>Tasks that this peer remembers; the oldest that have ended give way.</summary>
+    /// <summary>The maximum number of tasks in this peer's task list. The oldest ended tasks are evicted first.</summary>
     public const int Remembered = 10_000;
 
-    /// <summary>Tasks that this peer's agents do at once, for all types.</summary>
+    /// <summary>The maximum number of tasks that local agents handle concurrently, across all task types.</summary>
     public const int WorkAtOnce = 1_024;
 
-    /// <summary>The longest time for a task.</summary>
+    /// <summary>The maximum timeout of a task.</summary>
     public static readonly TimeSpan LongestTask = TimeSpan.FromDays(7);
 }

@@ -10,35 +10,35 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Messages between tasks and their list.</summary>
+/// <summary>The messages exchanged between task actors and the task list.</summary>
 internal static class TaskListMessages
 {
-    /// <summary>Remembers a task before it begins. Answered with <see cref="Noted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Adds a task to the list before it begins. The reply is <see cref="Noted"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Add(TaskListEvents.Listed Task);
 
-    /// <summary>A task is settled. Answered with <see cref="Noted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Marks a task as settled. The reply is <see cref="Noted"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Close(TaskListEvents.Closed Task);
 
-    /// <summary>What is known of workers of a task type. Answered with <see cref="Workers"/>.</summary>
+    /// <summary>Requests the worker statistics for a task type. The reply is <see cref="Workers"/>.</summary>
     public sealed record GetWorkers(string TaskType);
 
-    /// <summary>Calls off what is open of a session. No answer.</summary>
+    /// <summary>Cancels all open tasks of a session. No reply is sent.</summary>
     public sealed record CancelAll(SessionId SessionId);
 
-    /// <summary>Starts the tasks that have not ended, and the list itself after a restart. No answer.</summary>
+    /// <summary>Resumes all tasks that have not ended, and starts the list itself after a restart. No reply is sent.</summary>
     public sealed record ResumeAll;
 
-    /// <summary>It is journalled.</summary>
+    /// <summary>Confirms that a change to the task list was persisted.</summary>
     public sealed record Noted(TaskId Id);
 
-    /// <summary>What came of workers.</summary>
+    /// <summary>The success statistics of each worker of a task type.</summary>
     public sealed record Workers(IReadOnlyDictionary<ToolId, WorkerRecord> Records);
 }
 
-/// <summary>Remembers this peer's tasks and how their workers did, and resumes what a crash interrupted (an entity, a single one).</summary>
+/// <summary>The singleton entity that persists this peer's task list and worker statistics, and resumes tasks that a crash interrupted.</summary>
 internal sealed class TaskListActor : JournaledActor
 {
-    /// <summary>The entity's id.</summary>
+    /// <summary>The id of the singleton entity.</summary>
     public const string EntityId = "all";
 
     private const int SnapshotEvery = 500;
@@ -65,7 +65,7 @@ internal sealed class TaskListActor : JournaledActor
     protected override bool KeepsEvents => false;
 
     protected override object Unwritten =>
-        new Refusal(ErrorCodes.JournalFailed, "The task could not be journalled, and nothing was done; check the disk, or the database, and try again.");
+        new Refusal(ErrorCodes.JournalFailed, "The task could not be persisted, and nothing was done. Check the disk or the database, then retry.");
 
     private void Note(ITaskListEvent happened, TaskId id, bool isKnown)
     {

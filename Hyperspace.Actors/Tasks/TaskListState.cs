@@ -5,58 +5,58 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>How often a worker was asked for a type of task, and how often it went well.</summary>
+/// <summary>A worker's number of runs and successes for one task type.</summary>
 internal readonly record struct WorkerRecord(int Successes, int Runs)
 {
-    /// <summary>Both counts together.</summary>
+    /// <summary>Adds the runs and successes of two values.</summary>
     public static WorkerRecord operator +(WorkerRecord a, WorkerRecord b) => new(a.Successes + b.Successes, a.Runs + b.Runs);
 }
 
-/// <summary>What came of a worker in one task.</summary>
+/// <summary>A worker's runs and successes within one task.</summary>
 internal sealed record WorkerOutcome(string TaskType, ToolId Worker, WorkerRecord Record);
 
-/// <summary>Something that happened to the list and is journalled.</summary>
+/// <summary>A task list event that is persisted to the journal.</summary>
 internal interface ITaskListEvent;
 
-/// <summary>What the list of tasks is made of.</summary>
+/// <summary>The events from which the task list is rebuilt.</summary>
 internal static class TaskListEvents
 {
-    /// <summary>A task is about to begin.</summary>
+    /// <summary>A task was added to the list before it began.</summary>
     public sealed record Listed(TaskId Id, string? TaskType, SessionId? SessionId, DateTimeOffset At) : ITaskListEvent;
 
-    /// <summary>A task has ended, and its budget is settled.</summary>
+    /// <summary>A task ended and its budget was settled.</summary>
     public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At, IReadOnlyList<WorkerOutcome> Outcomes) : ITaskListEvent;
 }
 
-/// <summary>This peer's tasks, and what it knows of workers from them; pure and bounded.</summary>
+/// <summary>The immutable, bounded list of this peer's tasks and the worker statistics derived from them.</summary>
 internal sealed record TaskListState
 {
-    // Of workers that were asked last; the others are known by their reputation.
+    // Beyond this limit the workers with the fewest runs are evicted, and are then ranked by reputation alone.
     private const int MaxWorkers = 4_096;
 
-    /// <summary>The tasks in the order in which they began.</summary>
+    /// <summary>The tasks, in the order in which they began.</summary>
     public ImmutableSortedDictionary<long, TaskEntry> Tasks { get; init; } = ImmutableSortedDictionary<long, TaskEntry>.Empty;
 
-    /// <summary>Each task's place in <see cref="Tasks"/>.</summary>
+    /// <summary>The position of each task in <see cref="Tasks"/>.</summary>
     public ImmutableDictionary<TaskId, long> Places { get; init; } = ImmutableDictionary<TaskId, long>.Empty;
 
-    /// <summary>What came of workers, by task type.</summary>
+    /// <summary>The worker statistics, by task type and worker.</summary>
     public ImmutableDictionary<(string TaskType, ToolId Worker), WorkerRecord> Workers { get; init; } =
         ImmutableDictionary<(string, ToolId), WorkerRecord>.Empty;
 
-    /// <summary>Tasks that have not ended.</summary>
+    /// <summary>The tasks that have not ended.</summary>
     public IEnumerable<TaskEntry> Open => Tasks.Values.Where(task => task.EndedAt is null);
 
-    /// <summary>The state after an event.</summary>
+    /// <summary>Returns the state after applying an event.</summary>
     public TaskListState Apply(ITaskListEvent happened) =>
         happened switch
         {
             TaskListEvents.Listed listed => Places.ContainsKey(listed.Id) ? this : Add(listed),
             TaskListEvents.Closed closed => Close(closed),
-            _ => throw new InvalidOperationException($"The list of tasks can't apply {happened.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Unexpected task list event: {happened.GetType().Name}."),
         };
 
-    /// <summary>A page of tasks, the newest first.</summary>
+    /// <summary>Returns a page of tasks, newest first.</summary>
     public IReadOnlyList<TaskEntry> Page(TaskCommands.List list)
     {
         var before = list.Before is { } id ? Places.GetValueOrDefault(id, 0) : long.MaxValue;
@@ -70,7 +70,7 @@ internal sealed record TaskListState
         ];
     }
 
-    /// <summary>What is known of workers of a task type.</summary>
+    /// <summary>Returns the statistics of each worker of a task type.</summary>
     public IReadOnlyDictionary<ToolId, WorkerRecord> RecordsOf(string taskType) =>
         Workers.Where(w => w.Key.TaskType == taskType).ToDictionary(w => w.Key.Worker, w => w.Value);
 

@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>What others get to see of a task: its view, the run that peers learn from, and what came of its workers. Pure.</summary>
+/// <summary>Projects a task's state into the view for callers, the trajectory that peers learn from, and the outcomes of its workers.</summary>
 internal static class TaskRecording
 {
-    /// <summary>The task as callers see it.</summary>
-    /// <param name="state">The task.</param>
-    /// <param name="progressOf">What is known of a step's progress, by its id.</param>
+    /// <summary>Returns the view of a task that is sent to callers.</summary>
+    /// <param name="state">The state of the task.</param>
+    /// <param name="progressOf">Returns the latest progress report for a step id.</param>
     public static TaskView ViewOf(TaskState state, Func<string, string?> progressOf) =>
         new(
             state.Begun.Id,
@@ -40,7 +40,9 @@ internal static class TaskRecording
             ]
         );
 
-    /// <summary>The run that a settled task is for others; null when it has no type, is private, or was canceled.</summary>
+    /// <summary>
+    /// Returns the command that records a settled task as a trajectory, or null if the task has no type, is private, was canceled, or no worker ran a step.
+    /// </summary>
     public static TrajectoryCommands.Record? Of(TaskState state) =>
         state is { Begun.Request: { TaskType: { } taskType, IsShared: true } request, Ended: { Status: not WorkStatus.Canceled } ended }
         && state.Steps.Exists(step => !step.Outcomes.IsEmpty)
@@ -68,7 +70,7 @@ internal static class TaskRecording
             )
             : null;
 
-    /// <summary>How the workers of task types did.</summary>
+    /// <summary>Returns the runs and successes of each worker that was selected by task type.</summary>
     public static IReadOnlyList<WorkerOutcome> OutcomesOf(TaskState state) =>
         [
             .. state

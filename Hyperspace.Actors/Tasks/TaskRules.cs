@@ -5,12 +5,12 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>What a task may look like; pure.</summary>
+/// <summary>Validates task requests and derives the lineage of subtasks.</summary>
 internal static class TaskRules
 {
     private const int MaxContextBytes = 64 * 1024;
 
-    /// <summary>What the parts of a task are parts of.</summary>
+    /// <summary>Returns the lineage that a task passes to its subtasks.</summary>
     public static TaskLineage LineageOfParts(TaskEvents.Begun begun)
     {
         var own = begun.Request.Lineage;
@@ -18,8 +18,8 @@ internal static class TaskRules
         return new TaskLineage([.. own.Path, StepCalls.FingerprintOf(begun.Request)], (own.MaxTasks - steps) / steps, own.IsPrivate || !begun.Request.IsShared);
     }
 
-    /// <summary>Why a task can't be carried out as it was asked for; null: it can. Asked before anything is spent.</summary>
-    /// <param name="request">With its budget.</param>
+    /// <summary>Validates a task request before anything is spent. Returns the refusal, or null if the request is valid.</summary>
+    /// <param name="request">The request, with its budget already resolved.</param>
     public static Refusal? Check(TaskRequest request)
     {
         if (request.TaskType is { } taskType && !TaskTypes.IsTaskType(taskType))
@@ -29,12 +29,12 @@ internal static class TaskRules
 
         if (request.Timeout <= TimeSpan.Zero || request.Timeout > TaskLimits.LongestTask)
         {
-            return new Refusal(ErrorCodes.InvalidParams, $"timeoutMs is 1 to {TaskLimits.LongestTask.TotalMilliseconds:0}.");
+            return new Refusal(ErrorCodes.InvalidParams, $"Invalid timeoutMs: expected 1 to {TaskLimits.LongestTask.TotalMilliseconds:0}.");
         }
 
         if (Encoding.UTF8.GetByteCount(request.Input) > TaskLimits.InputBytes || Encoding.UTF8.GetByteCount(request.Context ?? "") > MaxContextBytes)
         {
-            return new Refusal(ErrorCodes.TooLarge, $"A task has at most {TaskLimits.InputBytes} bytes of input and {MaxContextBytes} of context.");
+            return new Refusal(ErrorCodes.TooLarge, $"The task is too large. The maximum is {TaskLimits.InputBytes} bytes of input and {MaxContextBytes} bytes of context.");
         }
 
         try
@@ -43,7 +43,7 @@ internal static class TaskRules
         }
         catch (JsonException e)
         {
-            return new Refusal(ErrorCodes.InvalidParams, $"The task's input is no JSON: {e.Message}");
+            return new Refusal(ErrorCodes.InvalidParams, $"The task's input is not valid JSON: {e.Message}");
         }
 
         var path = request.Lineage.Path;
@@ -51,12 +51,12 @@ internal static class TaskRules
         {
             return new Refusal(
                 ErrorCodes.LoopDetected,
-                "This task is a part of itself: the same type and input were asked for by a task that it is a part of."
+                "Task cycle detected: an ancestor task has the same type and input."
             );
         }
 
-        return path.Count >= TaskLimits.Levels ? new Refusal(ErrorCodes.TooLarge, $"Tasks are parts of tasks at most {TaskLimits.Levels} levels deep.")
-            : request.Lineage.MaxTasks < 1 ? new Refusal(ErrorCodes.TooLarge, $"A task has at most {TaskLineage.TreeTasks} parts in all.")
+        return path.Count >= TaskLimits.Levels ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum nesting depth of {TaskLimits.Levels} levels.")
+            : request.Lineage.MaxTasks < 1 ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum of {TaskLineage.TreeTasks} subtasks in total.")
             : TaskState.PlanOf(request, request.Budget!.Value.Currency).Refusal;
     }
 }

@@ -8,17 +8,17 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>What tasks need of the peer around them.</summary>
+/// <summary>The peer services that tasks depend on.</summary>
 internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvider Time)
 {
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Asks another part of this peer; no answer in time is a refusal too.</summary>
+    /// <summary>Sends a request to a registered actor and returns its reply. A timeout is returned as a refusal.</summary>
     public async Task<object> AskAsync<TKey>(object message, TimeSpan timeout)
     {
         if (!Registry.TryGet<TKey>(out var actor))
         {
-            return new Refusal(ErrorCodes.Internal, $"This peer runs without {typeof(TKey).Name}.");
+            return new Refusal(ErrorCodes.Internal, $"The {typeof(TKey).Name} component is not running on this peer.");
         }
 
         try
@@ -27,13 +27,13 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, TimeProvide
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, $"{message.GetType().Name} was not answered within {timeout.TotalSeconds:0} seconds.");
+            return new Refusal(ErrorCodes.Timeout, $"The {message.GetType().Name} request timed out after {timeout.TotalSeconds:0} seconds.");
         }
     }
 
-    /// <summary>Asks a session.</summary>
+    /// <summary>Sends a request to a session and returns its reply.</summary>
     public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionTimeout);
 
-    /// <summary>The session that has a task's budget.</summary>
+    /// <summary>Returns the id of the session that holds a task's budget.</summary>
     public static SessionId SessionOf(TaskId task) => new($"ses_{task}");
 }

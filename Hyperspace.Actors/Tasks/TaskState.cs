@@ -8,16 +8,16 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>How far a step is.</summary>
-/// <param name="Step">What the plan says of it.</param>
-/// <param name="Status">Whether it waits, runs or has ended.</param>
-/// <param name="Attempt">How many workers were asked.</param>
-/// <param name="Failures">How many of them failed.</param>
-/// <param name="Worker">Who was asked last.</param>
-/// <param name="Input">What the last one got.</param>
-/// <param name="Output">JSON text of what it gave.</param>
-/// <param name="Error">Why the last attempt failed.</param>
-/// <param name="Cost">Of all attempts.</param>
+/// <summary>The execution state of one step.</summary>
+/// <param name="Step">The step's definition in the plan.</param>
+/// <param name="Status">The step's status: waiting, running or ended.</param>
+/// <param name="Attempt">The number of attempts started.</param>
+/// <param name="Failures">The number of attempts that failed.</param>
+/// <param name="Worker">The worker of the latest attempt.</param>
+/// <param name="Input">The input of the latest attempt.</param>
+/// <param name="Output">The step's output as JSON text.</param>
+/// <param name="Error">The error of the latest attempt, if it failed.</param>
+/// <param name="Cost">The total cost of all attempts.</param>
 internal sealed record StepState(
     PlanStep Step,
     WorkStatus Status,
@@ -30,35 +30,35 @@ internal sealed record StepState(
     Amount Cost
 )
 {
-    /// <summary>What the worker cost when it was chosen, in micro-units; null: not known.</summary>
+    /// <summary>The worker's price at the time of selection, in micro-units, or null if it is unknown.</summary>
     public ulong? PriceMicro { get; init; }
 
-    /// <summary>Whom not to ask again: they failed.</summary>
+    /// <summary>The workers that failed this step and are avoided on retries.</summary>
     public ImmutableHashSet<ToolId> Failed { get; init; } = [];
 
-    /// <summary>Each attempt that was carried out: who, and whether it went well.</summary>
+    /// <summary>The worker and the success flag of each attempt that was executed.</summary>
     public ImmutableList<(ToolId Worker, bool Ok)> Outcomes { get; init; } = [];
 }
 
 /// <summary>
-/// A task, pure: what its steps wait for, which may start, and what it has come to. Its money is in a session of its own, whose budget was set aside in the
-/// session that pays: so what a tree of tasks spends and holds never goes over what the outermost one may cost.
+/// The immutable state of a task: its steps, their dependencies and its outcome. A task spends from its own session, whose budget is reserved in the paying
+/// session. A tree of tasks therefore never spends or reserves more than the root task's budget.
 /// </summary>
 internal sealed record TaskState
 {
-    /// <summary>What it was begun with.</summary>
+    /// <summary>The event that began the task.</summary>
     public required TaskEvents.Begun Begun { get; init; }
 
-    /// <summary>The steps in the plan's order.</summary>
+    /// <summary>The steps, in plan order.</summary>
     public required ImmutableList<StepState> Steps { get; init; }
 
-    /// <summary>How it ended; null: it has not.</summary>
+    /// <summary>The event that ended the task, or null if the task has not ended.</summary>
     public TaskEvents.Ended? Ended { get; init; }
 
-    /// <summary>What it cost; null until that is known.</summary>
+    /// <summary>The final cost, or null until the task is settled.</summary>
     public Amount? Spent { get; init; }
 
-    /// <summary>The task's plan, or why there can be none.</summary>
+    /// <summary>Returns the plan for a request, or a refusal if the plan is invalid.</summary>
     public static (StepPlan? Plan, Refusal? Refusal) PlanOf(TaskRequest request, Currency currency)
     {
         if (request.Plan is null)
@@ -70,17 +70,17 @@ internal sealed record TaskState
         return plan is not null && plan.Steps.Length >= request.Lineage.MaxTasks
             ? (
                 null,
-                new Refusal(ErrorCodes.TooLarge, $"A task has at most {TaskLineage.TreeTasks} parts in all, and no room is left for these {plan.Steps.Length}.")
+                new Refusal(ErrorCodes.TooLarge, $"The plan's {plan.Steps.Length} steps would exceed the maximum of {TaskLineage.TreeTasks} subtasks in total.")
             )
             : (plan, refusal);
     }
 
-    /// <summary>The state after an event.</summary>
+    /// <summary>Returns the state after applying an event.</summary>
     public static TaskState Apply(TaskState? state, ITaskEvent happened) =>
         (state, happened) switch
         {
             (null, TaskEvents.Begun begun) => new TaskState { Begun = begun, Steps = StepsOf(begun) },
-            (null, _) => throw new InvalidOperationException($"The task's journal starts with {happened.GetType().Name}."),
+            (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {happened.GetType().Name}."),
             (_, TaskEvents.StepStarted started) => state.With(started.StepId, step =>
                 step with
                 {
@@ -94,10 +94,10 @@ internal sealed record TaskState
             (_, TaskEvents.StepEnded ended) => state.With(ended.StepId, step => After(step, ended)),
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
             (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent },
-            _ => throw new InvalidOperationException($"A task can't apply {happened.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Unexpected task event: {happened.GetType().Name}."),
         };
 
-    /// <summary>The steps that can start now; none once one has failed, for what they cost would be in vain.</summary>
+    /// <summary>Returns the steps that can start now. Returns no steps after a step has failed, because their cost would be wasted.</summary>
     public IEnumerable<StepState> Ready() =>
         Ended is not null || Steps.Exists(step => step.Status == WorkStatus.Failed)
             ? []
@@ -105,25 +105,25 @@ internal sealed record TaskState
                 .Where(step => step.Status == WorkStatus.Waiting && step.Step.After.All(id => Find(id).Status == WorkStatus.Completed))
                 .Take(TaskLimits.StepsAtOnce - Running().Count());
 
-    /// <summary>The steps that somebody does.</summary>
+    /// <summary>Returns the steps that are running.</summary>
     public IEnumerable<StepState> Running() => Steps.Where(step => step.Status == WorkStatus.Working);
 
-    /// <summary>How the task ends now; null: it goes on.</summary>
+    /// <summary>Returns the event that ends the task now, or null if the task continues or has already ended.</summary>
     public TaskEvents.Ended? End(DateTimeOffset now) =>
         Ended is not null || Running().Any() || Ready().Any() ? null
         : Steps.Find(step => step.Status == WorkStatus.Failed) is { } failed
             ? new TaskEvents.Ended(WorkStatus.Failed, Begun.Request.Plan is null ? failed.Error : $"{failed.Error} (step '{failed.Step.Id}')", now)
         : new TaskEvents.Ended(WorkStatus.Completed, null, now);
 
-    /// <summary>A step by its id.</summary>
+    /// <summary>Returns the step with the given id.</summary>
     public StepState Find(string id) => Steps.Find(step => step.Step.Id == id) ?? throw new InvalidOperationException($"The plan has no step '{id}'.");
 
-    /// <summary>JSON text of what a step gave, or of the task's input: what a reference stands for.</summary>
+    /// <summary>Returns the JSON text that a reference resolves to: a step's output or the task's input.</summary>
     public string OutputOf(string id) => id == StepInput.OfTask ? Begun.Request.Input : Find(id).Output ?? "null";
 
     /// <summary>
-    /// JSON text of what the task gave: what its last step gave, or an object with those of all last steps. Of a task that did not complete, all that was
-    /// done; null: nothing was.
+    /// Returns the task's output as JSON text, or null if no step completed. For a completed task, this is the output of its final step, or an object keyed by
+    /// step id if there are several final steps. For any other task, this is an object with the output of every completed step.
     /// </summary>
     public string? Output()
     {
@@ -142,14 +142,14 @@ internal sealed record TaskState
         };
     }
 
-    /// <summary>The sum of what the steps cost, as far as it is known.</summary>
+    /// <summary>The final cost if the task is settled, or otherwise the sum of the step costs known so far.</summary>
     public Amount Cost => Spent ?? Steps.Aggregate(Amount.Zero(Begun.Budget.Currency), (sum, step) => sum + step.Cost);
 
     private static ImmutableList<StepState> StepsOf(TaskEvents.Begun begun)
     {
         var (plan, refusal) = PlanOf(begun.Request, begun.Budget.Currency);
         return plan is null
-            ? throw new InvalidOperationException($"A journalled plan can't be read: {refusal!.Message}")
+            ? throw new InvalidOperationException($"A persisted plan could not be parsed: {refusal!.Message}")
             : [.. plan.Steps.Select(step => new StepState(step, WorkStatus.Waiting, 0, 0, null, null, null, null, Amount.Zero(begun.Budget.Currency)))];
     }
 

@@ -6,14 +6,16 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Takes every command about tasks, checks the id, which becomes an entity's name, and keeps tasks going that a crash interrupted.</summary>
+/// <summary>
+/// The entry point for all task commands. The actor validates task ids, which become entity names, and periodically resumes tasks that a crash interrupted.
+/// </summary>
 internal sealed class TasksActor : HandlerActor, IWithTimers
 {
     private const int MaxId = 64;
     private readonly ModelPlanner? _planner;
     private static readonly TimeSpan ResumeInterval = TimeSpan.FromMinutes(1);
 
-    // By then a cluster's sharding is initialised.
+    // Allows time for cluster sharding to initialize.
     private static readonly TimeSpan ResumeDelay = TimeSpan.FromSeconds(3);
 
     public TasksActor(IActorRef tasks, IActorRef list, ModelPlanner? planner)
@@ -27,7 +29,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
             }
             else
             {
-                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"A task's id has 1 to {MaxId} of A-Z a-z 0-9 _ -, as recursive.run gives it."));
+                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid task id: expected 1 to {MaxId} characters from A-Z a-z 0-9 _ -. Use the id returned by recursive.run."));
             }
         });
         Receive<TaskCommands.Plan>(plan =>
@@ -44,7 +46,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
                     Sender,
                     Self,
                     success: answer => answer,
-                    failure: e => new Refusal(ErrorCodes.Internal, $"The plan failed by a defect of this peer: {e.Message}")
+                    failure: e => new Refusal(ErrorCodes.Internal, $"Planning failed with an internal error: {e.Message}")
                 );
         });
         Receive<TaskCommands.List>(list.Forward);
@@ -55,7 +57,8 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
     private static Refusal NoPlanner { get; } =
         new(
             ErrorCodes.NotFound,
-            "No model plans here. Start the peer with --planner openai=URL,model=NAME, give a plan yourself, or none: then the task is one step."
+            "No planner model is configured. Start the peer with --planner openai=URL,model=NAME, provide a plan, or omit the plan to run the task "
+                + "as a single step."
         );
 
     public ITimerScheduler Timers { get; set; } = null!;

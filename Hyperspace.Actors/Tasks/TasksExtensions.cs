@@ -17,18 +17,18 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Wires tasks into a peer.</summary>
+/// <summary>Extension methods that add tasks to a peer.</summary>
 public static class TasksExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Tasks"/> and <see cref="ActorKeys.Workers"/>. Needs <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see
-    /// cref="IRpc"/>,
-    /// <see cref="ReputationExtensions.AddTrust"/> and a <see cref="TimeProvider"/> among the services, and <see cref="ActorKeys.Gossip"/> before it; sessions,
-    /// tools and learning are looked up when they are needed. Set <see cref="TaskOffers.Topic"/> on the mesh for <see cref="Topics.TasksPrefix"/>.
+    /// Registers <see cref="ActorKeys.Tasks"/> and <see cref="ActorKeys.Workers"/>. Requires the <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
+    /// <see cref="IRpc"/> and <see cref="TimeProvider"/> services and <see cref="ReputationExtensions.AddTrust"/>. <see cref="ActorKeys.Gossip"/> must be
+    /// registered first. Sessions, tools and learning are resolved on demand. Configure the mesh with <see cref="TaskOffers.Topic"/> for
+    /// <see cref="Topics.TasksPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithTasks(this AkkaConfigurationBuilder builder)
     {
-        // Created with the region; askers and workers share it.
+        // Created with the region and shared by the calling side and the workers.
         TaskNetwork? network = null;
         return builder
             .WithJournalFormat("hyperspace-tasks", SerializerIds.Tasks, TasksJournal.Format)
@@ -66,7 +66,7 @@ public static class TasksExtensions
             );
     }
 
-    /// <summary>An id for a new task, which starts without a look into the journal.</summary>
+    /// <summary>Creates an id for a new task and marks its journals as empty, so that the task starts without a journal read.</summary>
     public static TaskId NewTaskId(this ActorSystem system)
     {
         var id = new TaskId($"task_{Guid.CreateVersion7():N}");
@@ -76,9 +76,9 @@ public static class TasksExtensions
         return id;
     }
 
-    /// <summary>Key of the region of tasks.</summary>
+    /// <summary>The registry key of the task region.</summary>
     internal sealed class TaskRegion;
 
-    /// <summary>Key of the region of the list of tasks.</summary>
+    /// <summary>The registry key of the task list region.</summary>
     internal sealed class TaskLists;
 }

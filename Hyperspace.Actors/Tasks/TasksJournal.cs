@@ -7,10 +7,10 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Tasks' records in the journal (<c>tasks_journal.proto</c>).</summary>
+/// <summary>Maps task events and snapshots to their journal messages (<c>tasks_journal.proto</c>).</summary>
 internal static class TasksJournal
 {
-    /// <summary>Every event, and the snapshot of the list.</summary>
+    /// <summary>The journal format for all task events and the task list snapshot.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<TaskEvents.Begun, TaskBegunV1>("task-begun:1", ToMessage, ToRecord)

@@ -5,27 +5,30 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Whose work it is. The worker's peer sets <paramref name="Peer"/> itself; the rest is the asker's word.</summary>
-/// <param name="Peer">The asker.</param>
-/// <param name="Id">Names the work.</param>
-/// <param name="Task">Its task.</param>
-/// <param name="Step">The step of it.</param>
-/// <param name="Lineage">What the work is a part of.</param>
+/// <summary>
+/// Identifies the caller and task that a work item belongs to. The worker's peer sets <paramref name="Peer"/> itself. All other values come from the caller and
+/// are untrusted.
+/// </summary>
+/// <param name="Peer">The caller's peer id.</param>
+/// <param name="Id">The id of the work item.</param>
+/// <param name="Task">The id of the caller's task.</param>
+/// <param name="Step">The id of the step within that task.</param>
+/// <param name="Lineage">The work item's ancestry in the task tree.</param>
 internal sealed record WorkOrigin(string Peer, string? Id = null, string? Task = null, string? Step = null, TaskLineage? Lineage = null);
 
 /// <summary>
-/// How a tool is asked to do a task: <c>message</c> for a reader, <c>data</c> for a program, and in <c>task</c> what the task is a part of, each if the tool
-/// takes it. Agents served here and A2A agents are such tools. Pure.
+/// Builds the parameters for calling a tool as a worker: <c>message</c> holds text, <c>data</c> holds structured input, and <c>task</c> holds the origin. Each
+/// parameter is sent only if the tool accepts it. Locally served agents and A2A agents follow this convention.
 /// </summary>
 internal static class WorkerInput
 {
-    /// <summary>The parameter that a worker reads.</summary>
+    /// <summary>The name of the parameter that holds the task as text.</summary>
     public const string Message = "message";
 
-    /// <summary>The parameter for programs.</summary>
+    /// <summary>The name of the parameter that holds structured input.</summary>
     public const string Data = "data";
 
-    /// <summary>The parameter that tells what the task is a part of.</summary>
+    /// <summary>The name of the parameter that holds the task's origin and lineage.</summary>
     public const string Task = "task";
 
     private const string Lineage = "lineage";
@@ -36,7 +39,7 @@ internal static class WorkerInput
         RespectNullableAnnotations = true,
     };
 
-    /// <summary>The parameters of an agent that is served here.</summary>
+    /// <summary>The input schema of a locally served agent.</summary>
     public static readonly string Schema = """
         {"type":"object","properties":{
         "message":{"type":"string","description":"What is to be done."},
@@ -45,13 +48,13 @@ internal static class WorkerInput
         },"required":["message"]}
         """.ReplaceLineEndings("");
 
-    /// <summary>Whether a tool can be asked so.</summary>
+    /// <summary>Returns whether a tool can be called as a worker, which requires a <c>message</c> parameter.</summary>
     public static bool IsTakenBy(string inputSchema) => PropertiesOf(inputSchema).Contains(Message);
 
-    /// <summary>The tool's parameters as JSON text.</summary>
-    /// <param name="inputSchema">The tool's.</param>
-    /// <param name="input">JSON text of the step's input.</param>
-    /// <param name="origin">Whose task it is.</param>
+    /// <summary>Builds the tool's parameters as JSON text.</summary>
+    /// <param name="inputSchema">The tool's input schema.</param>
+    /// <param name="input">The step's input as JSON text.</param>
+    /// <param name="origin">The caller and task that the work belongs to.</param>
     public static string Of(string inputSchema, string input, WorkOrigin origin)
     {
         var (node, known) = (StrictJson.ParseNode(input), PropertiesOf(inputSchema));
@@ -70,16 +73,16 @@ internal static class WorkerInput
         return parameters.ToText();
     }
 
-    /// <summary>What a worker's session says in its context: a task that is run in it is a part of the same tree.</summary>
+    /// <summary>Serializes a lineage as the context of a worker's session, so that tasks run in that session join the same task tree.</summary>
     public static string ContextOf(TaskLineage lineage) => new JsonObject { [Lineage] = JsonSerializer.SerializeToNode(lineage, Names) }.ToJsonString();
 
-    /// <summary>The lineage that a session's context has; <see cref="TaskLineage.None"/> when it has none.</summary>
+    /// <summary>Parses the lineage from a session's context. Returns <see cref="TaskLineage.None"/> if the context has no lineage.</summary>
     public static TaskLineage LineageOf(string? context) =>
         context is not null && StrictJson.ParseNode(context) is JsonObject members && members[Lineage] is JsonObject lineage
             ? Read<TaskLineage>(lineage.ToJsonString()) ?? TaskLineage.None
             : TaskLineage.None;
 
-    /// <summary>Whose task it is, as another peer says; null when that can't be read.</summary>
+    /// <summary>Parses the origin that a caller supplied. Returns null if the origin is missing or malformed.</summary>
     public static WorkOrigin? OriginOf(string? json) => json is null ? null : Read<WorkOrigin>(json);
 
     private static T? Read<T>(string json)
@@ -96,7 +99,7 @@ internal static class WorkerInput
         }
     }
 
-    // A schema is whatever its peer wrote.
+    // The schema comes from another peer and is untrusted.
     private static HashSet<string> PropertiesOf(string inputSchema)
     {
         try

@@ -5,20 +5,20 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// What an actor works on for others: tasks of which a limited number run, a limited number wait for their turn, and any more are
-/// refused at once, so that neither memory nor the actor's mailbox grows with those who ask. Each ends at its deadline, counted from the
-/// asking. Failures are replies. Belongs to one actor; only the tasks themselves run elsewhere.
+/// Runs an actor's asynchronous requests with bounded concurrency and a bounded queue. Further requests are rejected immediately, so neither memory nor the
+/// actor's mailbox grows with the number of callers. Each request's timeout starts when it is submitted. Failures are returned as replies. Only the owning
+/// actor may use this type; the requests themselves run outside the actor.
 /// </summary>
-/// <param name="self">The actor; it hands every <see cref="Ended"/> that it is told to <see cref="Finish"/>.</param>
-/// <param name="log">Notified of defects.</param>
-/// <param name="maxRunning">Tasks that run at once.</param>
-/// <param name="maxWaiting">Tasks that wait.</param>
+/// <param name="self">The owning actor, which must pass every <see cref="Ended"/> message that it receives to <see cref="Finish"/>.</param>
+/// <param name="log">The logger for unexpected exceptions.</param>
+/// <param name="maxRunning">The maximum number of requests that run concurrently.</param>
+/// <param name="maxWaiting">The maximum number of queued requests.</param>
 internal sealed class Assignments(IActorRef self, ILoggingAdapter log, int maxRunning, int maxWaiting)
 {
     private readonly Queue<Assignment> _waiting = [];
     private readonly HashSet<Assignment> _running = [];
 
-    /// <summary>Takes a task on, or refuses it. The sender is told what the task returns.</summary>
+    /// <summary>Starts, queues or rejects a request. The result is sent to <paramref name="replyTo"/>.</summary>
     public void Take(IActorRef replyTo, TimeSpan deadline, Func<CancellationToken, Task<object>> work)
     {
         var assignment = new Assignment(replyTo, work, new CancellationTokenSource(deadline));
@@ -33,16 +33,16 @@ internal sealed class Assignments(IActorRef self, ILoggingAdapter log, int maxRu
         else
         {
             assignment.Stop.Dispose();
-            replyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"{maxRunning} such requests are running and {maxWaiting} wait; try again when some have ended."));
+            replyTo.Tell(new Refusal(ErrorCodes.RateLimited, $"Too many requests: {maxRunning} are running and {maxWaiting} are queued. Retry when some have completed."));
         }
     }
 
-    /// <summary>Answers the sender and starts the next.</summary>
+    /// <summary>Sends the reply for a completed request and starts the next queued request.</summary>
     public void Finish(Ended ended)
     {
         if (ended.Defect is { } defect)
         {
-            log.Error(defect, "A request failed in a way that nobody foresaw");
+            log.Error(defect, "Request failed with an unexpected exception");
         }
 
         _running.Remove(ended.Assignment);
@@ -54,13 +54,13 @@ internal sealed class Assignments(IActorRef self, ILoggingAdapter log, int maxRu
         }
     }
 
-    /// <summary>The actor stops: tasks are cancelled, and nobody waits for an answer that cannot come.</summary>
+    /// <summary>Cancels all running and queued requests and sends each caller a refusal. Call this method when the actor stops.</summary>
     public void Abandon()
     {
         foreach (var assignment in _running.Concat(_waiting))
         {
             assignment.Stop.Cancel();
-            assignment.ReplyTo.Tell(new Refusal(ErrorCodes.Internal, "This part of the peer stopped before it had the answer; try again."));
+            assignment.ReplyTo.Tell(new Refusal(ErrorCodes.Internal, "This component of the peer stopped before the request completed. Retry the request."));
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class Assignments(IActorRef self, ILoggingAdapter log, int maxRu
                 assignment,
                 e switch
                 {
-                    OperationCanceledException => new Refusal(ErrorCodes.Timeout, "The peers that were asked did not answer in time; try again."),
+                    OperationCanceledException => new Refusal(ErrorCodes.Timeout, "The request to other peers timed out. Retry the request."),
                     IOException => new Refusal(ErrorCodes.PeerUnreachable, e.Message),
                     ArgumentException => new Refusal(ErrorCodes.InvalidParams, e.Message),
                     _ => new Refusal(ErrorCodes.Internal, e.Message),
@@ -92,13 +92,13 @@ internal sealed class Assignments(IActorRef self, ILoggingAdapter log, int maxRu
         }
     }
 
-    /// <summary>A task has ended.</summary>
-    /// <param name="Assignment">The task.</param>
-    /// <param name="Reply">What its sender is told.</param>
-    /// <param name="Defect">An exception that nobody foresaw.</param>
+    /// <summary>Signals that a request has completed.</summary>
+    /// <param name="Assignment">The completed request.</param>
+    /// <param name="Reply">The reply to send to the caller.</param>
+    /// <param name="Defect">The unexpected exception, or null if none occurred.</param>
     public sealed record Ended(Assignment Assignment, object Reply, Exception? Defect);
 
-    /// <summary>A task and who waits for it.</summary>
+    /// <summary>A request and the actor that is waiting for its result.</summary>
     public sealed class Assignment(IActorRef replyTo, Func<CancellationToken, Task<object>> work, CancellationTokenSource stop)
     {
         public IActorRef ReplyTo { get; } = replyTo;

@@ -9,16 +9,16 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Keeps this peer joined: dials the bootstrap addresses at start, and again with growing pauses while no connection to
-/// them stands. Peers remembered from earlier runs are dialled beside them, quietly, until each was reached once; and all that
-/// are remembered when the last connection is gone, at once when this machine has another address.
+/// Keeps this peer connected to the network. The actor dials the bootstrap addresses at startup and redials them with backoff while they are disconnected.
+/// Peers saved from earlier runs are also dialed, without logging failures, until each has been reached once. All saved peers are redialed when the last
+/// connection closes. A change of this machine's address resets the backoff.
 /// </summary>
 internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RememberInterval = TimeSpan.FromMinutes(1);
 
-    // A change of addresses comes in several steps.
+    // An address change raises several events, so debounce them.
     private static readonly TimeSpan MovePause = TimeSpan.FromMilliseconds(500);
     private readonly ISwitch _network;
     private readonly IReadOnlyList<Multiaddr> _addresses;
@@ -93,7 +93,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         NetworkChange.NetworkAddressChanged -= _onMove;
         _observation?.Dispose();
 
-        // The network stops after the actors: its connections still stand.
+        // The network stops after the actors, so its connections are still open here.
         WriteConnected();
     }
 
@@ -137,7 +137,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         }
         catch (OperationCanceledException)
         {
-            return new Dialled(address, $"no answer within {DialTimeout.TotalSeconds:0} s");
+            return new Dialled(address, $"timed out after {DialTimeout.TotalSeconds:0} s");
         }
         catch (IOException e)
         {
@@ -145,10 +145,10 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         }
     }
 
-    [LoggerMessage(EventId = 2101, Level = LogLevel.Warning, Message = "Bootstrap peer {Address} cannot be dialled: {Error}. It is tried again.")]
+    [LoggerMessage(EventId = 2101, Level = LogLevel.Warning, Message = "Failed to dial bootstrap peer {Address}: {Error}. Retrying.")]
     private partial void LogDialFailed(Multiaddr address, string error);
 
-    [LoggerMessage(EventId = 2103, Level = LogLevel.Information, Message = "Bootstrap peer {Address} is reached now.")]
+    [LoggerMessage(EventId = 2103, Level = LogLevel.Information, Message = "Connected to bootstrap peer {Address}.")]
     private partial void LogReached(Multiaddr address);
 
     private sealed record Check
@@ -169,7 +169,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
         public void PeerDisconnected(PeerId peer)
         {
-            // Looked at in the next round: others may stand.
+            // Handled in the next round, because other connections may still be open.
         }
     }
 
@@ -183,9 +183,11 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     private sealed record RoundEnded(bool AllConnected);
 }
 
-/// <summary>How long to wait before looking at the bootstrap peers again: doubling from 1 s to 60 s while some are missing, 10 s while all are there.</summary>
-/// <param name="Pause">The wait.</param>
-/// <param name="Failures">Rounds in a row in which some were missing.</param>
+/// <summary>
+/// The delay between checks of the bootstrap peers. The delay doubles from 1 s to 60 s while any peer is unreachable, and is 10 s while all are connected.
+/// </summary>
+/// <param name="Pause">The delay before the next check.</param>
+/// <param name="Failures">The number of consecutive rounds in which a dial failed.</param>
 internal sealed record BootstrapBackoff(TimeSpan Pause, int Failures)
 {
     private static readonly TimeSpan Steady = TimeSpan.FromSeconds(10);

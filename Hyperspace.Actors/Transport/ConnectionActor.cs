@@ -10,8 +10,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Connections for actors, behind <see cref="ConnectionGuardian"/>: dials, closes and lists them, and tells subscribers of peers that come
-/// and go. It owns none of them; they stand whether it runs or not.
+/// Exposes network connections to actors, supervised by <see cref="ConnectionGuardian"/>. The actor dials, closes and lists connections, and notifies
+/// subscribers when peers connect or disconnect. The switch owns the connections, so they stay open if this actor stops.
 /// </summary>
 internal sealed class ConnectionActor : HandlerActor
 {
@@ -68,7 +68,7 @@ internal sealed class ConnectionActor : HandlerActor
     {
         if (!Multiaddr.TryParse(command.Address, out var address))
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "That is not a multiaddr; expected the form /ip4/127.0.0.1/tcp/4001."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid multiaddr: expected a value such as /ip4/127.0.0.1/tcp/4001."));
             return;
         }
 
@@ -80,7 +80,7 @@ internal sealed class ConnectionActor : HandlerActor
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                return new Refusal(ErrorCodes.PeerUnreachable, $"{address} cannot be dialled: {e.Message}");
+                return new Refusal(ErrorCodes.PeerUnreachable, $"Failed to dial {address}: {e.Message}");
             }
         });
     }
@@ -89,7 +89,7 @@ internal sealed class ConnectionActor : HandlerActor
     {
         if (!PeerId.TryParse(command.PeerId, out var peer))
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "That is not a peer id; expected the form 12D3KooW…."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid peer id: expected a value such as 12D3KooW…."));
             return;
         }
 
@@ -140,7 +140,10 @@ internal sealed class ConnectionActor : HandlerActor
         public static readonly Changed Instance = new();
     }
 
-    /// <summary>Keeps who is connected. However fast peers come and go, one message to the actor waits: it looks at what is so, not at what happened.</summary>
+    /// <summary>
+    /// Tracks the connected peers. Changes are coalesced: at most one notification is pending in the actor's mailbox, and the actor reads the current state
+    /// instead of individual events.
+    /// </summary>
     private sealed class Observer(IActorRef actor) : ISwitchObserver
     {
         private readonly Lock _gate = new();

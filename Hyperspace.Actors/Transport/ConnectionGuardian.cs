@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Keeps a <see cref="ConnectionActor"/> running and remembers who subscribed: they are told anew who is connected.</summary>
+/// <summary>
+/// Supervises a <see cref="ConnectionActor"/> and restores its subscriptions after a restart. Each subscriber then receives the list of connected peers again.
+/// </summary>
 internal sealed class ConnectionGuardian : Guardian
 {
     private readonly HashSet<IActorRef> _subscribers = [];

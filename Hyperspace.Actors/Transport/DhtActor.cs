@@ -9,8 +9,8 @@ using Hyperspace.Libp2p.ContentRouting;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// The DHT for actors, behind <see cref="DhtGuardian"/>: every command is a query that runs beside the others, with a deadline. What is
-/// provided and stored is the library's to keep and announce, whether this actor runs or not.
+/// Exposes the DHT to actors, supervised by <see cref="DhtGuardian"/>. Commands run as concurrent queries, each with a timeout. The libp2p library stores and
+/// republishes provider records and values, even while this actor is stopped.
 /// </summary>
 internal sealed class DhtActor : HandlerActor
 {
@@ -30,14 +30,14 @@ internal sealed class DhtActor : HandlerActor
         Receive<DhtCommands.FindProviders>(m =>
             Query(
                 m.Multihash.Length == MultihashLength && m.Limit is > 0 and <= MaxProviders,
-                $"A key that can be provided is a SHA-256 multihash of {MultihashLength} bytes, and a limit is 1 to {MaxProviders}.",
+                $"Invalid provider query: expected a {MultihashLength}-byte SHA-256 multihash as the key and a limit of 1 to {MaxProviders}.",
                 stop => FindProvidersAsync(m, stop)
             )
         );
         Receive<DhtCommands.Provide>(m =>
             Query(
                 m.Multihash.Length == MultihashLength,
-                $"A key that can be provided is a SHA-256 multihash of {MultihashLength} bytes.",
+                $"Invalid provider key: expected a {MultihashLength}-byte SHA-256 multihash.",
                 async stop => new DhtProvided(await _routing.ProvideAsync(m.Multihash, stop).ConfigureAwait(false))
             )
         );
@@ -45,12 +45,12 @@ internal sealed class DhtActor : HandlerActor
         Receive<DhtCommands.Put>(m =>
             Query(
                 m.Key.Length is > 0 and <= MaxKeyBytes && m.Value.Length <= MaxValueBytes,
-                $"A record has a key of 1 to {MaxKeyBytes} and a value of at most {MaxValueBytes} bytes.",
+                $"Invalid DHT record: expected a key of 1 to {MaxKeyBytes} bytes and a value of at most {MaxValueBytes} bytes.",
                 async stop => new DhtStored(await _routing.PutValueAsync(m.Key, m.Value, stop).ConfigureAwait(false))
             )
         );
         Receive<DhtCommands.Get>(m =>
-            Query(m.Key.Length is > 0 and <= MaxKeyBytes, $"A record has a key of 1 to {MaxKeyBytes} bytes.", async stop => new DhtValue(
+            Query(m.Key.Length is > 0 and <= MaxKeyBytes, $"Invalid DHT key: expected 1 to {MaxKeyBytes} bytes.", async stop => new DhtValue(
                 (await _routing.GetValueAsync(m.Key, stop).ConfigureAwait(false))?.ToArray()
             ))
         );
@@ -68,7 +68,7 @@ internal sealed class DhtActor : HandlerActor
     private void FindPeer(DhtCommands.FindPeer command)
     {
         var known = PeerId.TryParse(command.PeerId, out var peer);
-        Query(known, "That is not a peer id; expected the form 12D3KooW….", async stop =>
+        Query(known, "Invalid peer id: expected a value such as 12D3KooW….", async stop =>
             await _routing.FindPeerAsync(peer!, stop).ConfigureAwait(false) is { } found ? Describe(found) : new DhtPeer(command.PeerId, [])
         );
     }

@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Keeps a <see cref="DhtActor"/> running. Queries end with it and are refused; what is provided stays so, because the library keeps it.</summary>
+/// <summary>
+/// Supervises a <see cref="DhtActor"/>. In-flight queries fail with a refusal when the actor stops. Provider records survive, because the libp2p library stores
+/// them.
+/// </summary>
 internal sealed class DhtGuardian : Guardian
 {
     public DhtGuardian(IContentRouting routing, ILoggerFactory loggers)

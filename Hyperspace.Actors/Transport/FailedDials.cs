@@ -3,22 +3,21 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Which addresses could not be dialled, and why. A dial that fails again and again is told more and more seldom, unless its reason is
-/// another.</summary>
-/// <param name="ByAddress">The last reason of each, and how often it was the reason.</param>
+/// <summary>Tracks failed dials by address to throttle logging. Repeated failures with the same reason are logged less and less often.</summary>
+/// <param name="ByAddress">The latest failure reason for each address and the number of consecutive times it occurred.</param>
 internal sealed record FailedDials(ImmutableDictionary<Multiaddr, (string Reason, int Times)> ByAddress)
 {
-    /// <summary>None.</summary>
+    /// <summary>The state with no failed dials.</summary>
     public static readonly FailedDials None = new(ImmutableDictionary<Multiaddr, (string, int)>.Empty);
 
-    /// <summary>An address could not be dialled; <c>IsNews</c> when that should be told.</summary>
+    /// <summary>Records a failed dial. <c>IsNews</c> is true if the failure should be logged.</summary>
     public (FailedDials Next, bool IsNews) Failed(Multiaddr address, string reason)
     {
         var times = ByAddress.TryGetValue(address, out var last) && last.Reason == reason ? last.Times + 1 : 1;
         return (new FailedDials(ByAddress.SetItem(address, (reason, times))), times == 1 || (times >= 8 && int.IsPow2(times)));
     }
 
-    /// <summary>An address was dialled; <c>IsNews</c> when it could not be before.</summary>
+    /// <summary>Records a successful dial. <c>IsNews</c> is true if the previous dial failed.</summary>
     public (FailedDials Next, bool IsNews) Reached(Multiaddr address) =>
         ByAddress.ContainsKey(address) ? (new FailedDials(ByAddress.Remove(address)), true) : (this, false);
 }

@@ -9,8 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Topics of the mesh for actors, behind <see cref="GossipGuardian"/>: publishes, and hands each message of a topic to the topic's subscribers. Gossip may
-/// be lost anyway, so messages beyond <see cref="TransportLimits.WaitingMessages"/> in a subscriber's mailbox are dropped and counted.
+/// Exposes gossip topics to actors, supervised by <see cref="GossipGuardian"/>. The actor publishes messages and delivers each received message to the topic's
+/// subscribers. Gossip is best effort, so messages are dropped and counted while a subscriber's mailbox holds <see cref="TransportLimits.WaitingMessages"/> or
+/// more.
 /// </summary>
 internal sealed partial class GossipActor : HandlerActor, IWithTimers
 {
@@ -83,10 +84,11 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
                         UnfitMessageException => new Refusal(
                             ErrorCodes.BadEnvelope,
                             failure.Message
-                                + " Topics under hyperspace/ carry the envelopes that this peer's own methods sign; choose another topic for your own messages."
+                                + " Topics under hyperspace/ are reserved for envelopes signed by the peer's built-in methods. "
+                                    + "Use another topic for custom messages."
                         ),
                         ArgumentException => new Refusal(ErrorCodes.TooLarge, failure.Message),
-                        _ => new Refusal(ErrorCodes.Internal, "The message was not published: " + failure.Message),
+                        _ => new Refusal(ErrorCodes.Internal, "Failed to publish the message: " + failure.Message),
                     }
             );
     }
@@ -134,7 +136,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Hands a message on by the topic's own thread: through this actor's mailbox it would take longer.</summary>
+    /// <summary>Delivers a message directly from the topic's thread, which is faster than routing it through this actor's mailbox.</summary>
     private void Deliver(PubSubMessage message, ImmutableHashSet<IActorRef> subscribers, IActorRef self)
     {
         var received = new GossipReceived(message.Topic, message.Author.ToString(), message.Data.ToArray()) { Record = message.ValidatorData };
@@ -151,7 +153,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>A subscriber that does not keep up must not hold all that it has not read; the others get theirs.</summary>
+    /// <summary>Returns whether a subscriber's mailbox is full. The limit bounds the memory of a slow subscriber without affecting other subscribers.</summary>
     private static bool IsBehind(IActorRef subscriber) => subscriber is ActorRefWithCell { Underlying.NumberOfMessages: >= TransportLimits.WaitingMessages };
 
     private void ReportDropped()
@@ -167,7 +169,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
     [LoggerMessage(
         EventId = 2103,
         Level = LogLevel.Warning,
-        Message = "{Count} gossip messages were dropped because subscribers of this peer do not keep up ({Total} since the start)."
+        Message = "Dropped {Count} gossip messages because local subscribers are too slow ({Total} since startup)."
     )]
     private partial void LogDropped(long count, long total);
 
@@ -182,14 +184,14 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
 
         public IDisposable? Handle { get; set; }
 
-        /// <summary>Read by the topic's own thread, too.</summary>
+        /// <summary>The topic's subscribers. The topic's thread also reads this property.</summary>
         public ImmutableHashSet<IActorRef> Subscribers
         {
             get => _subscribers;
             set => _subscribers = value;
         }
 
-        /// <summary>Those of them that get what this peer publishes, too.</summary>
+        /// <summary>The subscribers that also receive messages published by this peer.</summary>
         public HashSet<IActorRef> WithOwn { get; } = [];
     }
 }

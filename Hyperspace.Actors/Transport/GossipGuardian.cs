@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Keeps a <see cref="GossipActor"/> running and remembers who subscribed to what (subscribers are told
-/// <see cref="GossipSubscribed"/> again). What others publish in between is lost, as gossip may be.
+/// Supervises a <see cref="GossipActor"/> and restores its subscriptions after a restart. Each subscriber then receives <see cref="GossipSubscribed"/> again.
+/// Messages published during the restart are lost, which is acceptable for gossip.
 /// </summary>
 internal sealed class GossipGuardian : Guardian
 {
@@ -65,7 +65,7 @@ internal sealed class GossipGuardian : Guardian
             return false;
         }
 
-        Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"A topic has 1 to {MaxTopicLength} characters."));
+        Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid topic: expected 1 to {MaxTopicLength} characters."));
         return true;
     }
 

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Keeps one actor running, and remembers what that actor must not forget: one that has crashed is restarted with its mailbox, one that
-/// has stopped is made anew, and either is told again. Nothing below it, no connection and no stream, ends with the actor.
+/// The base class for supervisors that keep one child actor running and hold the state that the child needs after a restart. A child that crashes is restarted
+/// with its mailbox, and a child that stops is recreated. In both cases its state is restored. The underlying connections and streams are not affected.
 /// </summary>
 internal abstract partial class Guardian : HandlerActor, IWithTimers
 {
@@ -52,16 +52,16 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
 
     protected override void PreStart() => Start();
 
-    // One that crashes again and again is stopped, and made anew after a pause.
+    // A child that crashes repeatedly is stopped, then recreated after a delay.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(MaxRestarts, RestartsWithin, _ => Directive.Restart);
 
-    /// <summary>Tells the new actor what the last one knew.</summary>
+    /// <summary>Sends the retained state to a restarted or recreated child.</summary>
     protected abstract void Resume(IActorRef child);
 
-    /// <summary>An actor that this one watches for its own reasons has stopped.</summary>
+    /// <summary>Called when a watched actor other than the child terminates.</summary>
     protected virtual void Gone(IActorRef watched) { }
 
-    /// <summary>Passes a command on; one that expects an answer gets it here when there is nobody to give it.</summary>
+    /// <summary>Forwards a command to the child, or replies with a refusal if the child is not running.</summary>
     protected void Pass(object command)
     {
         if (_child is not null)
@@ -70,22 +70,22 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
         }
         else
         {
-            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "This part of the peer is being restarted; try again in a moment."));
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "This component of the peer is restarting. Retry shortly."));
         }
     }
 
-    /// <summary>Passes on what <see cref="Resume"/> would tell otherwise.</summary>
+    /// <summary>Forwards a command if the child is running. Use this method for commands that <see cref="Resume"/> would otherwise replay.</summary>
     protected void PassIfRunning(object command) => _child?.Forward(command);
 
     private void Start() => _child = Context.Watch(Context.ActorOf(_props));
 
-    [LoggerMessage(EventId = 2102, Level = LogLevel.Warning, Message = "The {Actor} actor stopped; a new one takes over.")]
+    [LoggerMessage(EventId = 2102, Level = LogLevel.Warning, Message = "The {Actor} actor stopped and is being restarted.")]
     private partial void LogStopped(string actor);
 
-    /// <summary>The actor says that it was restarted, and knows nothing any more.</summary>
+    /// <summary>Sent by the child to report that it restarted and lost its state.</summary>
     public sealed record Restarted
     {
-        /// <summary>The one there is.</summary>
+        /// <summary>The singleton instance.</summary>
         public static readonly Restarted Instance = new();
     }
 

@@ -1,17 +1,17 @@
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>What a peer with <c>--profile light</c> has instead of the usual limits: it runs beside other work, on a laptop or a small board.</summary>
+/// <summary>The reduced limits of a peer started with <c>--profile light</c>, which shares a laptop or single-board computer with other workloads.</summary>
 internal static class LightLimits
 {
-    /// <summary>Instead of <c>SwitchLimits.HighWater</c>: it needs few neighbours.</summary>
+    /// <summary>The light profile's value for <c>SwitchLimits.HighWater</c>. A light peer needs few neighbors.</summary>
     public const int HighWater = 48;
 
-    /// <summary>Instead of <c>SwitchLimits.LowWater</c>.</summary>
+    /// <summary>The light profile's value for <c>SwitchLimits.LowWater</c>.</summary>
     public const int LowWater = 32;
 
-    /// <summary>Instead of <c>SwitchLimits.MaxKnownPeers</c>.</summary>
+    /// <summary>The light profile's value for <c>SwitchLimits.MaxKnownPeers</c>.</summary>
     public const int KnownPeers = 1024;
 
-    /// <summary>Instead of <c>GossipSubLimits.MaxHistoryBytes</c>: it passes little on.</summary>
+    /// <summary>The light profile's value for <c>GossipSubLimits.MaxHistoryBytes</c>. A light peer forwards few messages.</summary>
     public const long HistoryBytes = 8 << 20;
 }

@@ -5,12 +5,14 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// How little of the network <see cref="PeerProfile.Light"/> carries: it hears what it follows, and others pass on what they hear to each other without it.
+/// The network settings for <see cref="PeerProfile.Light"/>. A light peer receives the topics that it subscribes to and leaves most forwarding to other peers.
 /// </summary>
 internal static class LightNetwork
 {
-    /// <summary>Gossip's parameters: two neighbours in each mesh, where others have six. Each message then comes about twice, and leaves at most
-    /// once.</summary>
+    /// <summary>
+    /// Returns the GossipSub parameters for a profile. A light peer has two neighbors per mesh instead of six, so it receives each message about twice and
+    /// forwards it at most once.
+    /// </summary>
     public static GossipSubParameters GossipOf(PeerProfile profile) =>
         profile != PeerProfile.Light
             ? new GossipSubParameters()
@@ -25,7 +27,7 @@ internal static class LightNetwork
                 MaxHistoryBytes = LightLimits.HistoryBytes,
             };
 
-    /// <summary>The switch's options with fewer connections.</summary>
+    /// <summary>Returns the switch options, with lower connection limits for the light profile.</summary>
     public static SwitchOptions Limit(SwitchOptions options, PeerProfile profile) =>
         profile != PeerProfile.Light
             ? options

@@ -7,10 +7,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>The calls to other peers that members of a cluster make: only the gateway has connections.</summary>
+/// <summary>Proxies RPC calls from cluster members to other peers through the gateway, which is the only process with network connections.</summary>
 internal static class MemberCalls
 {
-    /// <summary>At the gateway: makes them.</summary>
+    /// <summary>Registers the gateway's handler that makes RPC calls on behalf of members.</summary>
     public static void Serve(PeerCluster cluster, IRpc rpc) =>
         cluster.Inbound.HandleOnce<CallPeer>(
             async (call, stop) =>
@@ -19,7 +19,7 @@ internal static class MemberCalls
                 )
         );
 
-    /// <summary>At a member: has the gateway make them.</summary>
+    /// <summary>Returns a delegate that a member uses to make RPC calls through the gateway.</summary>
     public static UnaryCall ThroughGateway(ActorSystem system)
     {
         var cluster = PeerCluster.Of(system)!;

@@ -12,18 +12,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>The protocols that run over the switch, made and closed together.</summary>
-/// <param name="Ping">Round trips.</param>
+/// <summary>The protocols that run over the switch. They are created and disposed together.</summary>
+/// <param name="Ping">The ping service, which measures round-trip times.</param>
 /// <param name="PubSub">The gossip mesh.</param>
 /// <param name="Routing">The DHT.</param>
-/// <param name="Rpc">Direct calls.</param>
-/// <param name="Reach">How others come to reach this peer.</param>
+/// <param name="Rpc">The service for direct RPC calls.</param>
+/// <param name="Reach">The services that make this peer reachable by other peers.</param>
 internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSub, KademliaService Routing, RpcService Rpc, PeerReach Reach) : IAsyncDisposable
 {
-    /// <summary>What every peer of the network must judge alike: DHT records by namespace, gossip by topic prefix.</summary>
+    /// <summary>The validators that every peer in the network must apply identically: by namespace for DHT records, and by topic prefix for gossip.</summary>
     public sealed record Validators(IReadOnlyDictionary<string, IRecordValidator> Records, IReadOnlyDictionary<string, TopicValidator> Topics);
 
-    // What keeps peers in step would fill every collector.
+    // Trace only tool calls. Synchronization traffic would flood the trace collector.
     private static readonly HashSet<string> Traced = [RpcMethods.ToolInvoke, RpcMethods.ToolStream];
 
     public static NetworkProtocols Create(

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Listens before the actors start and stops after they have stopped, so that no actor ever meets a closed network. The
-/// protocols are taken as arguments to have them registered before the first peer asks for them.
+/// Starts the network before the actors start and stops it after they stop, so no actor uses a closed network. The protocols are constructor parameters so that
+/// they are registered before the first peer requests them.
 /// </summary>
 internal sealed class NetworkService(Libp2pSwitch network, NetworkProtocols protocols) : IHostedService
 {

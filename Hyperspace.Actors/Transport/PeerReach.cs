@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// How others come to reach this peer: AutoNAT tells whether they can dial it, relays lead to it when they cannot, and on the local network
-/// multicast DNS introduces it. With the profile Relay it leads others to each other.
+/// Makes this peer reachable. AutoNAT determines whether other peers can dial it, relays provide a route if they cannot, and multicast DNS announces it on the
+/// local network. With the Relay profile, this peer also relays connections for other peers.
 /// </summary>
 internal sealed class PeerReach : IAsyncDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class PeerReach : IAsyncDisposable
     private readonly RelayReservations _reservations;
     private MdnsDiscovery? _mdns;
 
-    /// <summary>Registers the protocols; nothing is asked before <see cref="Start"/>.</summary>
+    /// <summary>Registers the protocols. No requests are sent before <see cref="Start"/> is called.</summary>
     public PeerReach(Libp2pSwitch network, PeerOptions options, KeyPair keys, TimeProvider time, ILoggerFactory loggers)
     {
         (_network, _options, _time, _loggers) = (network, options, time, loggers);
@@ -42,14 +42,14 @@ internal sealed class PeerReach : IAsyncDisposable
         _autoNat.Changed += verdict => _reservations.Want(verdict != Reachability.Public);
     }
 
-    /// <summary>What others found out about whether they can dial this peer.</summary>
+    /// <summary>The AutoNAT client, which reports whether other peers can dial this peer.</summary>
     public AutoNatClient AutoNat => _autoNat;
 
-    /// <summary>The relay service, of the profile Relay only.</summary>
+    /// <summary>The relay service, or null unless the peer has the Relay profile.</summary>
     public RelayService? Relay { get; }
 
-    /// <summary>Starts to look and to ask; call it when the network listens.</summary>
-    /// <exception cref="IOException">Multicast DNS is wanted, and this machine has no multicast.</exception>
+    /// <summary>Starts mDNS discovery, relay reservations and AutoNAT probes. Call this method once the network is listening.</summary>
+    /// <exception cref="IOException">Multicast DNS is enabled, but this machine does not support multicast.</exception>
     public void Start()
     {
         if (_options.Mdns)

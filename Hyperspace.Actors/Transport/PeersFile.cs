@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary><see cref="RememberedPeers"/> in the data directory. Best effort: a peer runs without it.</summary>
+/// <summary>Stores <see cref="RememberedPeers"/> in the data directory. Storage is best effort, because a peer can run without the file.</summary>
 internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory loggers)
 {
-    /// <summary>Text, one multiaddr a line.</summary>
+    /// <summary>The name of the text file, which contains one multiaddr per line.</summary>
     public const string FileName = "peers";
 
     private readonly string _path = Path.Combine(dataDirectory, FileName);
@@ -34,7 +34,7 @@ internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory log
         }
     }
 
-    /// <summary>Writes them if they differ from what is there.</summary>
+    /// <summary>Writes the peers to the file if they have changed.</summary>
     public void Write(RememberedPeers peers)
     {
         var text = peers.ToText();
@@ -57,7 +57,7 @@ internal sealed partial class PeersFile(string dataDirectory, ILoggerFactory log
     [LoggerMessage(
         EventId = 2103,
         Level = LogLevel.Warning,
-        Message = "Known peers cannot be {Done} ({Path}): {Error}. The peer runs on, but needs --bootstrap at its next start."
+        Message = "The known peers file could not be {Done} ({Path}): {Error}. The peer keeps running, but needs --bootstrap at the next start."
     )]
     private partial void LogFailed(string done, string path, string error);
 }

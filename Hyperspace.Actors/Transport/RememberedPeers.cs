@@ -6,19 +6,19 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Peers that this one was connected with, latest first, so that it finds the network again without being told a
-/// bootstrap peer. At most <see cref="Max"/>; one that can't be dialled <see cref="MaxFailures"/> times is left in
-/// peace, and forgotten if others could be reached meanwhile (if none could, it is we who are cut off).
+/// The peers that this peer was recently connected to, newest first, used to rejoin the network without a bootstrap peer. The list holds at most
+/// <see cref="Max"/> peers. After <see cref="MaxFailures"/> failed dials, a peer is skipped. It is removed only if another peer was reachable, because
+/// otherwise this peer itself is probably offline.
 /// </summary>
 internal sealed record RememberedPeers
 {
-    /// <summary>Peers that are kept.</summary>
+    /// <summary>The maximum number of peers to store.</summary>
     public const int Max = 32;
 
-    /// <summary>Dials in a row that may fail.</summary>
+    /// <summary>The maximum number of consecutive failed dials per peer.</summary>
     public const int MaxFailures = 5;
 
-    /// <summary>Most bytes of the text that are read.</summary>
+    /// <summary>The maximum number of bytes to read from the file.</summary>
     public const int MaxBytes = Max * (MaxLine + 2);
 
     private const int MaxLine = 512;
@@ -27,10 +27,10 @@ internal sealed record RememberedPeers
 
     private ImmutableList<Entry> Peers { get; init; } = [];
 
-    /// <summary>Their addresses, with <c>/p2p/…</c>.</summary>
+    /// <summary>The addresses of the peers, including the <c>/p2p/…</c> component.</summary>
     public IEnumerable<Multiaddr> Addresses => Peers.Select(p => p.Address);
 
-    /// <summary>Reads what <see cref="ToText"/> wrote; lines that are no address of a peer are passed over.</summary>
+    /// <summary>Parses the output of <see cref="ToText"/>. Lines that are not valid peer addresses are skipped.</summary>
     public static RememberedPeers Parse(string text)
     {
         var entries = text.Split('\n')
@@ -44,24 +44,24 @@ internal sealed record RememberedPeers
         return new RememberedPeers { Peers = [.. entries] };
     }
 
-    /// <summary>One address a line.</summary>
+    /// <summary>Formats the peers as one address per line.</summary>
     public string ToText() => new StringBuilder().AppendJoin('\n', Addresses).Append('\n').ToString();
 
     /// <summary>
-    /// Those that were not reached since the start and may still be tried; all, when nobody is connected: then it is this peer that was cut
-    /// off.
+    /// Returns the addresses that have not been reached since startup and are below the failure limit. Returns all addresses if no peer is connected, because
+    /// this peer was then probably offline.
     /// </summary>
     public IReadOnlyList<Multiaddr> ToDial(IReadOnlySet<PeerId> connected) =>
         [.. Peers.Where(p => connected.Count == 0 || (!p.Reached && p.Failures < MaxFailures && !connected.Contains(p.Peer))).Select(p => p.Address)];
 
-    /// <summary>A dial failed.</summary>
+    /// <summary>Records a failed dial.</summary>
     public RememberedPeers Failed(Multiaddr address)
     {
         var at = Peers.FindIndex(p => p.Address.Equals(address));
         return at < 0 ? this : this with { Peers = Peers.SetItem(at, Peers[at] with { Failures = Peers[at].Failures + 1 }) };
     }
 
-    /// <summary>These are connected now: they come first, those that failed too often go, and of the rest the oldest.</summary>
+    /// <summary>Moves the connected peers to the front. Peers that failed too often are removed, and the oldest entries beyond the limit are evicted.</summary>
     public RememberedPeers Connected(IEnumerable<Multiaddr> addresses)
     {
         var reached = addresses

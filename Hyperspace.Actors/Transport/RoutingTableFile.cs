@@ -3,10 +3,10 @@ using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>The DHT's routing table in the data directory, replaced whole.</summary>
+/// <summary>Stores the DHT routing table in the data directory. Each save replaces the whole file.</summary>
 internal sealed class RoutingTableFile(string dataDirectory) : IRoutingTableStore
 {
-    /// <summary>The file's name.</summary>
+    /// <summary>The name of the routing table file.</summary>
     public const string FileName = "dht-peers";
 
     private readonly string _path = Path.Combine(dataDirectory, FileName);
@@ -19,7 +19,7 @@ internal sealed class RoutingTableFile(string dataDirectory) : IRoutingTableStor
             var file = File.OpenRead(_path);
             await using (file.ConfigureAwait(false))
             {
-                // One byte too many is enough to know that it is not ours.
+                // Read one byte past the limit, which is enough to detect an oversized file.
                 var bytes = new byte[Math.Min(file.Length, RoutingTableSnapshot.MaxBytes + 1)];
                 var length = await file.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
                 return bytes.AsMemory(0, length);

@@ -17,17 +17,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Wires the network into a peer.</summary>
+/// <summary>Extension methods that add networking to a peer.</summary>
 public static class TransportExtensions
 {
     /// <summary>
-    /// Adds the switch and the protocols over it as services: <see cref="ISwitch"/>, <see cref="IPubSub"/>,
-    /// <see cref="IContentRouting"/>, <see cref="IRpc"/>, <see cref="PingService"/> and <see cref="AutoNatClient"/>. Call it before Akka is added, so
-    /// that the network starts before the actors and stops after them.
+    /// Adds the switch and its protocols as services: <see cref="ISwitch"/>, <see cref="IPubSub"/>, <see cref="IContentRouting"/>, <see cref="IRpc"/>,
+    /// <see cref="PingService"/> and <see cref="AutoNatClient"/>. Call this method before adding Akka, so that the network starts before the actors and stops
+    /// after them.
     /// </summary>
-    /// <param name="services">The peer's services.</param>
-    /// <param name="records">Validators of DHT records by namespace.</param>
-    /// <param name="topics">Validators of gossip by topic prefix.</param>
+    /// <param name="services">The peer's service collection.</param>
+    /// <param name="records">Creates the DHT record validators, keyed by namespace.</param>
+    /// <param name="topics">Creates the gossip validators, keyed by topic prefix.</param>
     public static IServiceCollection AddNetwork(
         this IServiceCollection services,
         Func<TimeProvider, IReadOnlyDictionary<string, IRecordValidator>> records,
@@ -71,8 +71,8 @@ public static class TransportExtensions
     }
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Connections"/>, <see cref="ActorKeys.Gossip"/> and <see cref="ActorKeys.Dht"/>: the network for actors.
-    /// Each has a guardian of its own, so that none takes another with it. Call it before the primitives that use them.
+    /// Registers the network actors <see cref="ActorKeys.Connections"/>, <see cref="ActorKeys.Gossip"/> and <see cref="ActorKeys.Dht"/>. Each has its own
+    /// guardian, so a failure in one does not affect the other two. Call this method before registering the primitives that use them.
     /// </summary>
     public static AkkaConfigurationBuilder WithTransport(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -92,8 +92,8 @@ public static class TransportExtensions
         );
 
     /// <summary>
-    /// Joins the mesh through the bootstrap peers and those that it remembers, and stays joined. Call it last, so that this peer serves
-    /// when others find it.
+    /// Joins the mesh through the bootstrap peers and the peers saved from earlier runs, and keeps this peer connected. Call this method last, so that the peer
+    /// is ready to serve when other peers discover it.
     /// </summary>
     public static AkkaConfigurationBuilder WithBootstrap(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(

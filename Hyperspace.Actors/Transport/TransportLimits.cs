@@ -1,20 +1,20 @@
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>How much of the network actors may ask for at a time.</summary>
+/// <summary>The concurrency and queue limits for network requests from actors.</summary>
 internal static class TransportLimits
 {
-    /// <summary>Dials that run at once: each holds a socket for up to 15 seconds.</summary>
+    /// <summary>The maximum number of concurrent dials. Each dial holds a socket for up to 15 seconds.</summary>
     public const int Dials = 32;
 
-    /// <summary>Dials that wait for one of these; more are RATE_LIMITED.</summary>
+    /// <summary>The maximum number of queued dials. Further dials fail with RATE_LIMITED.</summary>
     public const int WaitingDials = 128;
 
-    /// <summary>Queries of the DHT that run at once: each asks up to ten peers at a time.</summary>
+    /// <summary>The maximum number of concurrent DHT queries. Each query contacts up to ten peers at a time.</summary>
     public const int DhtQueries = 32;
 
-    /// <summary>Queries that wait for one of these; more are RATE_LIMITED.</summary>
+    /// <summary>The maximum number of queued DHT queries. Further queries fail with RATE_LIMITED.</summary>
     public const int WaitingDhtQueries = 256;
 
-    /// <summary>Gossiped messages that wait for one subscriber; more are dropped, as gossip may be anyway.</summary>
+    /// <summary>The maximum number of gossip messages queued for one subscriber. Further messages are dropped, because gossip is best effort.</summary>
     public const int WaitingMessages = 8192;
 }

@@ -8,22 +8,22 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Tasks.Plans;
 
-/// <summary>Reads a plan, and refuses what could never be carried out before anything is spent. Pure.</summary>
+/// <summary>Parses and validates a plan, so that an invalid plan is rejected before anything is spent.</summary>
 internal static class PlanReader
 {
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
     private static readonly string[] PlanNames = ["steps"];
     private static readonly string[] StepNames = ["id", "taskType", "tool", "plan", "input", "after", "budget", "tries", "output"];
 
-    /// <summary>The plan of a JSON text, or what is wrong with it.</summary>
-    /// <param name="json">An object with <c>steps</c>.</param>
-    /// <param name="currency">Of its budgets.</param>
-    /// <param name="level">How deep the task is that it is for; 0: no part of another.</param>
+    /// <summary>Parses a plan from JSON text. Returns the plan, or a refusal that describes the error.</summary>
+    /// <param name="json">A JSON object with a <c>steps</c> array.</param>
+    /// <param name="currency">The currency of the plan's budgets.</param>
+    /// <param name="level">The nesting depth of the task, where 0 is a root task.</param>
     public static (StepPlan? Plan, Refusal? Refusal) Read(string json, Currency currency, int level = 0)
     {
         if (Encoding.UTF8.GetByteCount(json) > TaskLimits.InputBytes)
         {
-            return (null, new Refusal(ErrorCodes.TooLarge, $"A plan has at most {TaskLimits.InputBytes} bytes."));
+            return (null, new Refusal(ErrorCodes.TooLarge, $"The plan exceeds the maximum of {TaskLimits.InputBytes} bytes."));
         }
 
         try
@@ -40,7 +40,7 @@ internal static class PlanReader
     {
         if (level >= TaskLimits.Levels)
         {
-            throw new JsonException($"{at}: plans are at most {TaskLimits.Levels} levels deep.");
+            throw new JsonException($"{at} exceeds the maximum nesting depth of {TaskLimits.Levels} levels.");
         }
 
         var plan = node as JsonObject ?? throw new JsonException($"{at} must be an object with \"steps\".");
@@ -59,10 +59,10 @@ internal static class PlanReader
     {
         var step = node as JsonObject ?? throw new JsonException($"{at} must be an object.");
         Refuse(step, StepNames, at);
-        var id = TextOf(step, "id", at) ?? throw new JsonException($"{at}.id is missing; give each step a name, as \"find\".");
+        var id = TextOf(step, "id", at) ?? throw new JsonException($"{at}.id is missing. Give each step an id, such as \"find\".");
         if (id.Length > 64 || id == StepInput.OfTask || !id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
         {
-            throw new JsonException($"{at}.id must be 1 to 64 of A-Z a-z 0-9 _ -, and not \"{StepInput.OfTask}\".");
+            throw new JsonException($"{at}.id must have 1 to 64 characters from A-Z a-z 0-9 _ - and must not be \"{StepInput.OfTask}\".");
         }
 
         var (kind, work) = WorkOf(step, currency, level, at);
@@ -91,7 +91,7 @@ internal static class PlanReader
         var (taskType, tool, plan) = (TextOf(step, "taskType", at), TextOf(step, "tool", at), step["plan"]);
         if (new object?[] { taskType, tool, plan }.Count(w => w is not null) != 1)
         {
-            throw new JsonException($"{at} needs one of taskType, tool and plan: who does it.");
+            throw new JsonException($"{at} must specify exactly one of taskType, tool or plan.");
         }
 
         if (plan is null)
@@ -99,7 +99,7 @@ internal static class PlanReader
             return taskType is not null ? (StepKind.TaskType, taskType) : (StepKind.Tool, tool!);
         }
 
-        // A plan that another step makes is read when it is there.
+        // A plan that another step produces is validated when it becomes available.
         if (!IsReference(plan))
         {
             PlanOf(plan, currency, level + 1, $"{at}.plan");
@@ -108,10 +108,10 @@ internal static class PlanReader
         return (StepKind.Plan, plan.ToJsonString());
     }
 
-    // What stands in the steps of an inner plan refers to those; only a plan that is a reference itself refers to this one.
+    // References inside a nested plan point to that plan's own steps. Only a plan that is itself a reference depends on a step of the outer plan.
     private static IEnumerable<string> PlanReferences(JsonNode? plan) => IsReference(plan) ? StepInput.StepsOf(plan) : [];
 
-    /// <summary>Whether a plan is what another step gives.</summary>
+    /// <summary>Returns whether a plan is a <c>$from</c> reference to another step's output.</summary>
     public static bool IsReference(JsonNode? node) => node is JsonObject { Count: 1 } reference && reference.ContainsKey("$from");
 
     private static void CheckOrder(ImmutableArray<PlanStep> steps, string at)
@@ -133,13 +133,13 @@ internal static class PlanReader
             }
         }
 
-        // Removes steps that wait for none of the others, until none is left; those of a circle always wait.
+        // Repeatedly remove the steps that depend on no remaining step. Steps in a cycle are never removed.
         var left = steps.ToList();
         while (left.RemoveAll(step => !step.After.Any(id => left.Exists(other => other.Id == id))) > 0) { }
 
         if (left.Count > 0)
         {
-            throw new JsonException($"{at}: the steps {string.Join(", ", left.Select(s => $"'{s.Id}'"))} wait for each other in a circle.");
+            throw new JsonException($"{at} has a dependency cycle among the steps {string.Join(", ", left.Select(s => $"'{s.Id}'"))}.");
         }
     }
 
@@ -156,7 +156,7 @@ internal static class PlanReader
         {
             null => null,
             JsonValue value when value.TryGetValue<string>(out var text) && text.Length is >= 1 and <= 512 => text,
-            _ => throw new JsonException($"{at}.{name} must be a text of 1 to 512 characters."),
+            _ => throw new JsonException($"{at}.{name} must be a string of 1 to 512 characters."),
         };
 
     private static int? NumberOf(JsonObject step, string name, int least, int most, string at) =>
@@ -164,7 +164,7 @@ internal static class PlanReader
         {
             null => null,
             JsonValue value when value.TryGetValue<int>(out var number) && number >= least && number <= most => number,
-            _ => throw new JsonException($"{at}.{name} must be a whole number from {least} to {most}."),
+            _ => throw new JsonException($"{at}.{name} must be an integer from {least} to {most}."),
         };
 
     private static Amount? BudgetOf(JsonObject step, Currency currency, string at)
@@ -174,7 +174,7 @@ internal static class PlanReader
             return null;
         }
 
-        var error = "it is no number.";
+        var error = "expected a number.";
         return budget.GetValueKind() == JsonValueKind.Number && Amount.TryParseJsonNumber(budget.ToJsonString(), currency, out var amount, out error)
             ? amount
             : throw new JsonException($"{at}.budget: {error}");
@@ -188,8 +188,8 @@ internal static class PlanReader
         }
 
         var text = schema.ToJsonString();
-        return JsonSchema.TryCompile(text, out _, out var error) ? text : throw new JsonException($"{at}.output is no JSON Schema: {error}");
+        return JsonSchema.TryCompile(text, out _, out var error) ? text : throw new JsonException($"{at}.output is not a valid JSON Schema: {error}");
     }
 
-    private static JsonException BadAfter(string at) => new($"{at}.after must be a list of the ids of steps that must be done before.");
+    private static JsonException BadAfter(string at) => new($"{at}.after must be a list of the ids of the steps that must complete first.");
 }

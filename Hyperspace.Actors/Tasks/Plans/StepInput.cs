@@ -5,19 +5,19 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tasks.Plans;
 
 /// <summary>
-/// References in a step's input: <c>{"$from": "find.output.title"}</c> stands for a part of what the step "find" gave, <c>{"$from": "input"}</c> for the task's
-/// own input. Pure.
+/// Resolves references in a step's input. <c>{"$from": "find.output.title"}</c> refers to a field in the output of step "find", and <c>{"$from": "input"}</c>
+/// refers to the task's input.
 /// </summary>
 internal static class StepInput
 {
-    /// <summary>The id that stands for the task's own input.</summary>
+    /// <summary>The reserved id that refers to the task's input.</summary>
     public const string OfTask = "input";
 
     private const string Reference = "$from";
     private const string Output = "output";
 
-    /// <summary>The ids that an input refers to.</summary>
-    /// <exception cref="JsonException">A reference is no text.</exception>
+    /// <summary>Returns the step ids that an input references.</summary>
+    /// <exception cref="JsonException">A reference is not a non-empty string.</exception>
     public static IReadOnlySet<string> StepsOf(JsonNode? input)
     {
         var ids = new HashSet<string>(StringComparer.Ordinal);
@@ -25,9 +25,9 @@ internal static class StepInput
         return ids;
     }
 
-    /// <summary>The input with every reference replaced, or why one leads nowhere.</summary>
-    /// <param name="input">JSON text.</param>
-    /// <param name="outputOf">JSON text of what a step gave, by its id.</param>
+    /// <summary>Replaces every reference in an input with its value. Returns a refusal if a reference cannot be resolved.</summary>
+    /// <param name="input">The input as JSON text.</param>
+    /// <param name="outputOf">Returns a step's output as JSON text, given the step's id.</param>
     public static (string? Json, Refusal? Refusal) Resolve(string input, Func<string, string> outputOf)
     {
         try
@@ -54,7 +54,7 @@ internal static class StepInput
         var names = path.Split('.');
         var value = StrictJson.ParseNode(outputOf(names[0]));
 
-        // "a.output.title" and "a.title" are the same, unless the output has an "output" of its own.
+        // "a.output.title" is equivalent to "a.title", unless the output itself has an "output" property.
         var isNamed = names.Length > 1 && names[1] == Output && (value as JsonObject)?.ContainsKey(Output) != true;
         foreach (var name in names.Skip(isNamed ? 2 : 1))
         {
@@ -62,7 +62,7 @@ internal static class StepInput
             {
                 JsonObject members when members.ContainsKey(name) => members[name],
                 JsonArray items when int.TryParse(name, out var at) && at >= 0 && at < items.Count => items[at],
-                _ => throw new KeyNotFoundException($"{{\"{Reference}\":\"{path}\"}} leads nowhere: what '{names[0]}' gave has no '{name}' there."),
+                _ => throw new KeyNotFoundException($"Cannot resolve {{\"{Reference}\":\"{path}\"}}: '{name}' was not found at that path in the output of '{names[0]}'."),
             };
         }
 
@@ -96,5 +96,5 @@ internal static class StepInput
     private static string? PathOf(JsonObject node) =>
         node.Count != 1 || !node.TryGetPropertyValue(Reference, out var path) ? null
         : path is JsonValue value && value.TryGetValue<string>(out var text) && text.Length > 0 ? text
-        : throw new JsonException($"{Reference} names a step's output, as in {{\"{Reference}\":\"find.output.title\"}}.");
+        : throw new JsonException($"Invalid {Reference}: expected a path to a step's output, such as {{\"{Reference}\":\"find.output.title\"}}.");
 }

@@ -3,28 +3,28 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Tasks.Plans;
 
-/// <summary>Who does a step.</summary>
+/// <summary>Specifies how a step is executed.</summary>
 internal enum StepKind
 {
-    /// <summary>A worker of a task type, or any agent that fits when none is named.</summary>
+    /// <summary>The step is executed by a worker of the given task type, or by any suitable agent if no type is given.</summary>
     TaskType,
 
-    /// <summary>A tool.</summary>
+    /// <summary>The step calls a named tool.</summary>
     Tool,
 
-    /// <summary>The steps of a plan of its own.</summary>
+    /// <summary>The step runs a nested plan.</summary>
     Plan,
 }
 
 /// <summary>One step of a plan.</summary>
-/// <param name="Id">1 to 64 of <c>A–Z a–z 0–9 _ -</c>.</param>
-/// <param name="Kind">Who does it.</param>
-/// <param name="Work">The task type, the tool's id or name, or the plan's JSON text.</param>
-/// <param name="Input">JSON text, in which <c>{"$from": "step.name"}</c> stands for what an earlier step gave.</param>
-/// <param name="After">The steps that must be done before it.</param>
-/// <param name="Budget">The most that it may cost; null: what is left.</param>
-/// <param name="Tries">How many workers may fail at it.</param>
-/// <param name="OutputSchema">JSON Schema that its output must fit; null: any does.</param>
+/// <param name="Id">The step's id: 1 to 64 characters from <c>A–Z a–z 0–9 _ -</c>.</param>
+/// <param name="Kind">How the step is executed.</param>
+/// <param name="Work">The task type, the tool's id or name, or the nested plan as JSON text, depending on the kind of step.</param>
+/// <param name="Input">The input as JSON text, in which <c>{"$from": "step.name"}</c> refers to an earlier step's output.</param>
+/// <param name="After">The ids of the steps that must complete first.</param>
+/// <param name="Budget">The maximum cost of the step, or null to use the task's remaining budget.</param>
+/// <param name="Tries">The maximum number of failed attempts before the step fails.</param>
+/// <param name="OutputSchema">The JSON Schema that the output must match, or null to accept any output.</param>
 internal sealed record PlanStep(
     string Id,
     StepKind Kind,
@@ -36,16 +36,16 @@ internal sealed record PlanStep(
     string? OutputSchema = null
 );
 
-/// <summary>What a task is made of.</summary>
-/// <param name="Steps">At least one, as they were given.</param>
+/// <summary>The steps that make up a task.</summary>
+/// <param name="Steps">One or more steps, in the order given.</param>
 internal sealed record StepPlan(ImmutableArray<PlanStep> Steps)
 {
-    /// <summary>The id of the step of a task without a plan.</summary>
+    /// <summary>The id of the single step of a task that has no plan.</summary>
     public const string OnlyStep = "task";
 
-    /// <summary>One step: the whole task.</summary>
+    /// <summary>Creates a plan that runs the whole task as one step.</summary>
     public static StepPlan Of(string? taskType, string input) => new([new PlanStep(OnlyStep, StepKind.TaskType, taskType ?? "", input, [])]);
 
-    /// <summary>The steps that no other waits for: what they give is what the task gives.</summary>
+    /// <summary>The steps that no other step depends on. Their outputs form the task's output.</summary>
     public IEnumerable<PlanStep> Last => Steps.Where(step => !Steps.Any(other => other.After.Contains(step.Id)));
 }

@@ -19,7 +19,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tasks.Routing;
 
-/// <summary>What askers and workers say to each other beside the calls of tools: offers and bids, progress, and that a task is canceled.</summary>
+/// <summary>Sends and receives the messages that callers and workers exchange outside tool calls: offers, bids, progress reports and cancellations.</summary>
 internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc rpc, ITrust trust, IReadOnlyActorRegistry registry, TimeProvider time)
 {
     private const int MaxOffers = 256;
@@ -30,10 +30,10 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     private readonly ConcurrentDictionary<(TaskId Task, string Peer), int> _expected = new();
     private readonly ConcurrentDictionary<string, Channel<DiscoveredTool>> _offers = new(StringComparer.Ordinal);
 
-    /// <summary>This peer.</summary>
+    /// <summary>The id of this peer.</summary>
     public PeerId Self => identity.PeerId;
 
-    /// <summary>Serves what other peers say.</summary>
+    /// <summary>Registers the RPC handlers for bids, progress reports and cancellations.</summary>
     public void Handle()
     {
         rpc.Handle(RpcMethods.TaskBid, TakeBidAsync);
@@ -42,12 +42,12 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
     }
 
     /// <summary>
-    /// Offers a task to all who do such tasks; gives whoever is free, as far as they answer at once. How many there are may not be known: then few are asked
-    /// for first, and more only while nobody answers.
+    /// Publishes an offer to all workers of a task type and returns the free workers that bid promptly. If the number of workers is unknown, the offer starts
+    /// with a low bid probability and raises it while no bids arrive.
     /// </summary>
-    /// <param name="taskType">The type.</param>
-    /// <param name="budget">The most that is paid.</param>
-    /// <param name="able">How many workers are known.</param>
+    /// <param name="taskType">The task type.</param>
+    /// <param name="budget">The maximum price to pay.</param>
+    /// <param name="able">The number of known workers, or 0 if the number is unknown.</param>
     public async Task<IReadOnlyList<DiscoveredTool>> OfferAsync(string taskType, Amount budget, int able)
     {
         var (id, bids) = (Guid.CreateVersion7().ToString("N"), Channel.CreateBounded<DiscoveredTool>(TaskOffers.WantedBids * 4));
@@ -74,7 +74,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         }
     }
 
-    /// <summary>Takes what a peer says of a task until this is disposed; of other tasks it is not listened to.</summary>
+    /// <summary>Accepts a peer's progress reports for a task until the returned object is disposed. Reports without a subscription are ignored.</summary>
     public IDisposable Expect(TaskId task, string peer)
     {
         _expected.AddOrUpdate((task, peer), 1, (_, count) => count + 1);
@@ -87,7 +87,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         });
     }
 
-    /// <summary>Answers an offer: this peer's agents are free.</summary>
+    /// <summary>Sends a bid for an offer to signal that a local agent is free.</summary>
     public Task BidAsync(VerifiedOffer offer, string tool, Amount price) =>
         SendAsync(
             offer.Asker,
@@ -101,7 +101,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
             }
         );
 
-    /// <summary>Tells the asker how its task goes.</summary>
+    /// <summary>Sends a progress report to the task's caller.</summary>
     public Task ReportAsync(PeerId asker, string taskId, string stepId, string progress) =>
         SendAsync(
             asker,
@@ -114,7 +114,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
             }
         );
 
-    /// <summary>Tells a worker that nobody waits for its work any more.</summary>
+    /// <summary>Notifies a worker that a work item is canceled.</summary>
     public Task CancelAsync(PeerId worker, string workId) => SendAsync(worker, RpcMethods.TaskCancel, new TaskCancel { WorkId = workId });
 
     private void Publish(string offerId, string taskType, Amount budget, int able)
@@ -143,13 +143,13 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         }
         catch (OperationCanceledException)
         {
-            // Whoever has not answered by now is not asked.
+            // Bids that arrive after the timeout are ignored.
         }
 
         return taken;
     }
 
-    // Whoever does not hear it goes on as if it had not been said: nothing depends on it.
+    // Best effort: correctness does not depend on the delivery of these messages.
     private async Task SendAsync(PeerId peer, string method, IMessage message)
     {
         try
@@ -189,7 +189,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> TakeCancelAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        // Only of the caller's own.
+        // A caller can cancel only its own work.
         var cancel = new WorkerCommands.Cancel(call.Caller.ToString(), Parse(TaskCancel.Parser, call).WorkId);
         registry.Get<ActorKeys.Workers>().Tell(cancel, ActorRefs.NoSender);
         await Task.CompletedTask.ConfigureAwait(false);
@@ -205,7 +205,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The request of {call.Method} can't be read.", e);
+            throw new RpcException(RpcStatus.InvalidArgument, $"The {call.Method} request could not be parsed.", e);
         }
     }
 

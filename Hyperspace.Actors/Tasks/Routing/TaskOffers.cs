@@ -10,33 +10,33 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Tasks.Routing;
 
-/// <summary>An offer that was verified.</summary>
-/// <param name="Asker">Who has the task.</param>
-/// <param name="OfferId">Names it in bids.</param>
-/// <param name="TaskType">What is to be done.</param>
-/// <param name="Budget">The most that is paid.</param>
-/// <param name="Able">How many workers the asker knows.</param>
+/// <summary>A task offer that passed verification.</summary>
+/// <param name="Asker">The peer that offered the task.</param>
+/// <param name="OfferId">The id that bids use to refer to the offer.</param>
+/// <param name="TaskType">The type of the offered task.</param>
+/// <param name="Budget">The maximum price that the caller pays.</param>
+/// <param name="Able">The number of workers that the caller knows of or assumes.</param>
 internal sealed record VerifiedOffer(PeerId Asker, string OfferId, string TaskType, Amount Budget, int Able);
 
-/// <summary>Tasks that are offered to whoever is free: how an offer is sealed, judged and answered. Pure.</summary>
+/// <summary>Signs and validates task offers, and computes the probability with which a free worker bids.</summary>
 internal static class TaskOffers
 {
-    /// <summary>Bids that an offer should bring, however many could answer: the best of so many is nearly the best of all.</summary>
+    /// <summary>The target number of bids per offer, regardless of the number of workers. The best of this many bids is close to the best overall.</summary>
     public const int WantedBids = 16;
 
     private const int MaxBytes = 4 * 1024;
     private const int MaxId = 64;
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
-    /// <summary>For the topics below <see cref="Topics.TasksPrefix"/>.</summary>
+    /// <summary>The record definition for the topics under <see cref="Topics.TasksPrefix"/>.</summary>
     public static RecordTopic<VerifiedOffer> Topic { get; } = new(Read);
 
-    /// <summary>Seals an offer.</summary>
+    /// <summary>Wraps an offer in a signed envelope.</summary>
     public static SignedEnvelope Seal(PeerIdentity identity, TaskOffer offer, HybridTime time) =>
         SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.TaskOffer, offer.ToByteArray(), time, Lifetime);
 
-    /// <summary>The chance with which a free worker answers, so that about <see cref="WantedBids"/> come.</summary>
-    /// <param name="able">How many workers there are.</param>
+    /// <summary>Returns the probability with which a free worker should bid so that an offer receives about <see cref="WantedBids"/> bids.</summary>
+    /// <param name="able">The number of workers.</param>
     public static double ChanceOf(int able) => Math.Min(1, WantedBids / (double)Math.Max(1, able));
 
     private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out VerifiedOffer? offer)

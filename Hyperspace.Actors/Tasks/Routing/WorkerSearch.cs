@@ -10,30 +10,32 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tasks.Routing;
 
-/// <summary>Finds who does a step: among those that are known and free, whoever has served such tasks best.</summary>
+/// <summary>Selects the worker for a step. Among the known free workers, the worker with the best record for the task type is chosen.</summary>
 internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
 {
-    /// <summary>What the names of tools begin with that are agents of a task type.</summary>
+    /// <summary>The name prefix of tools that represent the agents of a task type.</summary>
     public const string NamePrefix = WorkerTags.TypePrefix;
 
-    /// <summary>The tag of every tool that does tasks.</summary>
+    /// <summary>The tag that marks a tool as a worker.</summary>
     public const string AgentTag = WorkerTags.Agent;
 
     private const int Candidates = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    /// <summary>This peer.</summary>
+    /// <summary>The id of this peer.</summary>
     public PeerId Self => network.Self;
 
-    /// <summary>The tool's name, and a tag of it, by which workers of a task type are found.</summary>
+    /// <summary>Returns the tool name for a task type. The name is also the tag by which its workers are discovered.</summary>
     public static string NameOf(string taskType) => WorkerTags.TypePrefix + taskType;
 
-    /// <summary>The best one, as <see cref="DiscoveredTool"/>; or a <see cref="Refusal"/>, RATE_LIMITED when there are some and none is free.</summary>
-    /// <param name="step">The step.</param>
-    /// <param name="input">JSON text of its input.</param>
-    /// <param name="limit">Most that it may cost.</param>
-    /// <param name="declined">Who would not take it just now.</param>
+    /// <summary>
+    /// Returns the best worker as a <see cref="DiscoveredTool"/>, or a <see cref="Refusal"/>. The refusal is RATE_LIMITED if workers exist but none is free.
+    /// </summary>
+    /// <param name="step">The step that needs a worker.</param>
+    /// <param name="input">The step's input as JSON text.</param>
+    /// <param name="limit">The maximum price.</param>
+    /// <param name="declined">The workers that recently declined the step.</param>
     public async Task<object> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined)
     {
         var (work, isTool) = (step.Step.Work, step.Step.Kind == StepKind.Tool);
@@ -42,7 +44,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
             : work.Length > 0 ? [NameOf(work)]
             : [AgentTag];
 
-        // A search may ask the network: the task's text is not in it.
+        // Discovery may query other peers, so the task's text is not included.
         var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, Candidates, SearchTimeout) { MinScore = 0 };
         if (
             await services.AskAsync<ActorKeys.Tools>(discover, SearchTimeout + Grace).ConfigureAwait(false) is var answer
@@ -62,7 +64,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
 
         if (free.Count == 0)
         {
-            // Whoever failed may have been unlucky, or killed: better the same again than nobody.
+            // Fall back to workers that already failed. The failure may have been transient, and a retry is better than no worker.
             free = [.. affordable.Where(t => !declined.Contains(t.Id))];
         }
 
@@ -87,7 +89,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
         bool IsFree(DiscoveredTool tool) => !step.Failed.Contains(tool.Id) && !declined.Contains(tool.Id);
     }
 
-    /// <summary>Tells a worker that nobody waits for its work any more.</summary>
+    /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
     public async Task CancelAsync(ToolId worker, string workId)
     {
         if (PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.Self)
@@ -100,23 +102,24 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network)
         }
     }
 
-    /// <summary>Takes what a worker says of a task until this is disposed.</summary>
+    /// <summary>Accepts a worker's progress reports for a task until the returned object is disposed.</summary>
     public IDisposable Expect(TaskId task, ToolId worker) => network.Expect(task, worker.Value.Split('/')[0]);
 
     private static Refusal WhyNone(StepState step, List<DiscoveredTool> able, List<DiscoveredTool> affordable, Amount limit) =>
-        affordable.Count > 0 ? new Refusal(ErrorCodes.RateLimited, $"None of the {affordable.Count} workers of {NameFor(step)} is free.")
+        affordable.Count > 0 ? new Refusal(ErrorCodes.RateLimited, $"All {affordable.Count} workers for {NameFor(step)} are busy.")
         : able.Count > 0
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
-                $"{NameFor(step)} costs {able.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale:0.######} or more, and {limit} is left for it."
+                $"The lowest price for {NameFor(step)} is {able.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale:0.######}, but only "
+                    + $"{limit} is available for the step."
             )
         : new Refusal(
             ErrorCodes.NotFound,
-            $"Nobody is known who does {NameFor(step)}; serve it with recursive.serve, or name another task type, a tool, or a plan."
+            $"No worker was found for {NameFor(step)}. Start a worker with recursive.serve, or specify another task type, a tool or a plan."
         );
 
     private static string NameFor(StepState step) =>
         step.Step.Kind == StepKind.Tool ? $"the tool '{step.Step.Work}'"
-        : step.Step.Work.Length > 0 ? $"tasks of the type '{step.Step.Work}'"
-        : "such a task";
+        : step.Step.Work.Length > 0 ? $"task type '{step.Step.Work}'"
+        : "this task";
 }

@@ -7,27 +7,26 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Workers;
 
-/// <summary>Where an agent works.</summary>
-/// <param name="WorkId">What the work is called towards the agent.</param>
-/// <param name="SessionId">The session that pays for parts of it.</param>
-/// <param name="IsOwn">Whether the session is of this work alone, and ends with it.</param>
+/// <summary>The session in which an agent handles a work item.</summary>
+/// <param name="WorkId">The id of the work item, as given to the agent.</param>
+/// <param name="SessionId">The session that pays for the work item's subtasks.</param>
+/// <param name="IsOwn">Whether the session belongs only to this work item and ends with it.</param>
 internal sealed record WorkSession(string WorkId, SessionId SessionId, bool IsOwn);
 
 /// <summary>
-/// The sessions in which agents work. A task of another peer has one of its own, with what is paid for it as its budget; a task of this peer is done in the
-/// task's session, so
-/// that all of it comes out of one budget. An asker that comes again with a step, because this peer was killed while it was done, gets the same session and
-/// the same id: so the agent finds what it had done of it.
+/// Creates the sessions in which agents work. A task from another peer gets a dedicated session whose budget is the price paid. A local task runs in the task's
+/// own session, so all its costs come from one budget. If a caller resubmits a step because this peer was killed while running it, the step gets the same
+/// session and work id, so the agent can find its earlier progress.
 /// </summary>
 internal static class WorkSessions
 {
     private const int MaxSessions = 16;
 
-    /// <summary>The session for a work: a <see cref="WorkSession"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="services">The peer.</param>
-    /// <param name="asked">The work.</param>
-    /// <param name="isLocal">Whether this peer asks itself.</param>
-    /// <param name="price">What another one pays.</param>
+    /// <summary>Begins or reuses the session for a work item. Returns a <see cref="WorkSession"/> or a <see cref="Refusal"/>.</summary>
+    /// <param name="services">The peer's services.</param>
+    /// <param name="asked">The requested work.</param>
+    /// <param name="isLocal">Whether the caller is this peer.</param>
+    /// <param name="price">The price that a remote caller pays.</param>
     public static async Task<object> BeginAsync(TaskServices services, WorkerCommands.Assign asked, bool isLocal, Amount price)
     {
         var origin = WorkerInput.OriginOf(asked.Origin);
@@ -41,7 +40,7 @@ internal static class WorkSessions
         var (budget, context) = (isLocal ? Amount.Zero(price.Currency) : price, origin?.Lineage is { } lineage ? WorkerInput.ContextOf(lineage) : null);
         for (var n = 1; ; n++)
         {
-            // One that ended is of an attempt that failed; one on other terms is of another time.
+            // Skip sessions that have ended (a failed attempt) or that have different terms (an earlier request).
             var session = new SessionId($"ses_{workId}_{n}");
             var answer = await services.AskSessionAsync(new SessionCommands.Begin(session, null, budget, context)).ConfigureAwait(false);
             if (answer is SessionView { Status: SessionStatus.Active })
@@ -51,7 +50,7 @@ internal static class WorkSessions
 
             if (n == MaxSessions || answer is not (SessionView or Refusal { Code: ErrorCodes.Conflict }))
             {
-                return answer as Refusal ?? new Refusal(ErrorCodes.RateLimited, "This was asked for too often; ask for something else.");
+                return answer as Refusal ?? new Refusal(ErrorCodes.RateLimited, "This work was requested too many times. Submit a different request.");
             }
         }
     }

@@ -15,9 +15,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tasks.Workers;
 
 /// <summary>
-/// This peer's agents that do tasks. Each type that one serves is a tool of this peer, so that others find, pay and judge it like any other. An agent that
-/// loses
-/// its connection has a minute to come back for its tasks.
+/// Manages the local agents that execute tasks. Each served task type is registered as a tool of this peer, so other peers discover, pay and rate it like any
+/// other tool. An agent that disconnects has one minute to reconnect and resume its tasks.
 /// </summary>
 internal sealed class WorkersActor : HandlerActor, IWithTimers
 {
@@ -57,13 +56,13 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             _services.AskAsync<ActorKeys.Tools>(new ToolCommands.List(), RegisterTimeout).PipeTo(Self);
         });
         Receive<ToolList>(WithdrawLeft);
-        Receive<Refusal>(refusal => _log.Warning("The tools of agents that went away were not looked at: {0}", refusal.Message));
+        Receive<Refusal>(refusal => _log.Warning("Could not check for tools of disconnected agents: {0}", refusal.Message));
         Receive<Forgotten>(_ => { });
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    // The tools of agents that do not come back after a restart are withdrawn.
+    // Withdraw the tools of agents that do not reconnect after a restart.
     protected override void PreStart() => Timers.StartSingleTimer(nameof(FindLeft), new FindLeft(), Lease);
 
     private void Serve(WorkerCommands.Serve serve)
@@ -76,7 +75,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
         if (serve.AtOnce is < 1 or > MaxAtOnce)
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"An agent does 1 to {MaxAtOnce} tasks at once, not {serve.AtOnce}."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid number of concurrent tasks: expected 1 to {MaxAtOnce}, but got {serve.AtOnce}."));
             return;
         }
 
@@ -107,7 +106,9 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         StartNext();
     }
 
-    /// <summary>Answers an offer, when an agent is free and the offer pays for it, with the chance that the asker gives.</summary>
+    /// <summary>
+    /// Bids on an offer if an agent is free and the offer covers its price. The bid is sent with a probability derived from the caller's worker count.
+    /// </summary>
     private void Answer(GossipReceived message)
     {
         var now = _services.Time.GetUtcNow();
@@ -151,7 +152,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     {
         if (_state.WasCanceled(assign))
         {
-            // A cancellation may overtake its call.
+            // A cancellation can arrive before its call.
             Sender.Tell(new TaskDone(null, $"{ErrorCodes.ToolFailed}: The task was canceled."));
         }
         else if (_state.FindAsked(assign.Peer, assign.WorkId) is not { } known)
@@ -165,7 +166,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
         else
         {
-            Sender.Tell(new TaskDone(null, $"{ErrorCodes.Conflict}: Another task of yours has this id; choose a new one."));
+            Sender.Tell(new TaskDone(null, $"{ErrorCodes.Conflict}: You already submitted a different task with this id. Use a new id."));
         }
     }
 
@@ -176,7 +177,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             _state = _state.With(work with { Agent = worker.Agent });
             if (work.Session is { } session)
             {
-                // The agent that did it went away.
+                // The previous agent disconnected, so reuse its session.
                 Bring(work with { Agent = worker.Agent }, session);
                 continue;
             }
@@ -196,7 +197,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     {
         if (!_state.Works.TryGetValue(begun.WorkId, out var work))
         {
-            // Canceled in the meantime.
+            // The work was canceled while its session was starting.
             if (begun.Answer is WorkSession { IsOwn: true } unused)
             {
                 EndSession(unused.SessionId);
@@ -209,12 +210,12 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
         else if (_state.Works.TryGetValue(session.WorkId, out var same))
         {
-            // The asker lost its answer, and asks for the same step again while it is done.
+            // The caller lost its call and resubmitted a step that is still running.
             _state = _state.Without(work.Id).With(same with { Waiting = same.Waiting.AddRange(work.Waiting) });
         }
         else
         {
-            // From now on it has the name that only its agent knows.
+            // Replace the temporary id with the work id, which only the agent receives.
             var named = work with { Id = session.WorkId, Session = session };
             _state = _state.Without(work.Id).With(named);
             if (named.Agent is null)
@@ -246,7 +247,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>What an agent has begun is paid for; what nobody has begun is given back.</summary>
+    /// <summary>Cancels a work item. Work that an agent has started is charged, and work that has not started is refunded.</summary>
     private void Cancel(Work? work)
     {
         if (work is not null)
@@ -268,7 +269,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         StartNext();
     }
 
-    /// <summary>Tasks that the agent has begun in it, and left, end with it.</summary>
+    /// <summary>Ends a work session and cancels any tasks that the agent left running in it.</summary>
     private void EndSession(SessionId session)
     {
         _services.Registry.Get<TasksExtensions.TaskLists>().Tell(new TaskListMessages.CancelAll(session), ActorRefs.NoSender);
@@ -302,10 +303,10 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void EndLease(string taskType)
     {
-        _log.Info("No agent serves '{0}' any more; the tool is withdrawn.", taskType);
+        _log.Info("No agent is serving task type '{0}'; withdrawing its tool.", taskType);
         foreach (var work in _state.Works.Values.Where(w => w.Agent is null && w.Asked.TaskType == taskType).ToList())
         {
-            End(work, new TaskDone(null, $"{ErrorCodes.ToolFailed}: The agent that did the task went away."));
+            End(work, new TaskDone(null, $"{ErrorCodes.ToolFailed}: The agent that was running the task disconnected."));
         }
 
         _services
@@ -315,7 +316,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     }
 
     private static Refusal NotFound(string workId) =>
-        new(ErrorCodes.NotFound, $"No task '{workId}' waits for an answer: it is done, or was canceled. What was made of it is not needed.");
+        new(ErrorCodes.NotFound, $"Task '{workId}' is not awaiting a result because it has completed or was canceled. Discard the result.");
 
     private sealed record Registered(IActorRef Agent, WorkerCommands.Serve Serve, object Answer);
 

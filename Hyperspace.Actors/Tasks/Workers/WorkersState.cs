@@ -5,62 +5,62 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Workers;
 
-/// <summary>An agent that does tasks of a type.</summary>
+/// <summary>An agent that serves one task type.</summary>
 internal sealed record Worker(IActorRef Agent, string TaskType, int AtOnce);
 
-/// <summary>A task that an agent does, or that waits for one.</summary>
-/// <param name="Id">Names it towards the agent; only that agent knows it.</param>
-/// <param name="Asked">What was asked for.</param>
-/// <param name="Agent">Who does it; null: nobody yet.</param>
-/// <param name="Waiting">Who is told what came of it.</param>
-/// <param name="Session">Where it is done; null until it is begun.</param>
+/// <summary>A work item that an agent is running or that is waiting for an agent.</summary>
+/// <param name="Id">The id given to the agent. No other party receives this id.</param>
+/// <param name="Asked">The caller's request.</param>
+/// <param name="Agent">The assigned agent, or null if no agent is assigned.</param>
+/// <param name="Waiting">The actors that receive the result.</param>
+/// <param name="Session">The session in which the work runs, or null until the work has started.</param>
 internal sealed record Work(string Id, WorkerCommands.Assign Asked, IActorRef? Agent, ImmutableList<IActorRef> Waiting, WorkSession? Session = null);
 
-/// <summary>This peer's agents and what they do; pure.</summary>
+/// <summary>The immutable state of the local agents and their work items.</summary>
 internal sealed record WorkersState
 {
     private const int MaxCanceled = 256;
 
-    /// <summary>Who serves.</summary>
+    /// <summary>The agents that are currently serving.</summary>
     public ImmutableList<Worker> Workers { get; init; } = [];
 
-    /// <summary>All tasks that are not done, by id.</summary>
+    /// <summary>All unfinished work items, by id.</summary>
     public ImmutableDictionary<string, Work> Works { get; init; } = ImmutableDictionary<string, Work>.Empty;
 
-    /// <summary>The task that a peer calls so; null: there is none.</summary>
+    /// <summary>Finds a work item by the calling peer and the work id that the caller chose. Returns null if there is no match.</summary>
     public Work? FindAsked(string peer, string workId) => Works.Values.FirstOrDefault(work => work.Asked.Peer == peer && work.Asked.WorkId == workId);
 
-    /// <summary>What was canceled last, newest first: the call of it may come later.</summary>
+    /// <summary>The most recent cancellations, newest first. They are retained because a call can arrive after its cancellation.</summary>
     public ImmutableList<WorkerCommands.Cancel> Canceled { get; init; } = [];
 
-    /// <summary>An asker does not wait for a task any more.</summary>
+    /// <summary>Records that a caller canceled a work item.</summary>
     public WorkersState Cancel(WorkerCommands.Cancel cancel) =>
         this with
         {
             Canceled = Canceled.Count < MaxCanceled ? Canceled.Insert(0, cancel) : Canceled.RemoveAt(Canceled.Count - 1).Insert(0, cancel),
         };
 
-    /// <summary>Whether a task that is asked for was canceled before.</summary>
+    /// <summary>Returns whether a request was canceled before it arrived.</summary>
     public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Contains(new WorkerCommands.Cancel(assign.Peer, assign.WorkId));
 
-    /// <summary>Why no agent could begin a task of that type now; null: one could.</summary>
+    /// <summary>Returns a refusal if no agent can start a task of the given type now, or null if an agent is available.</summary>
     public Refusal? WhyBusy(string taskType) =>
         Free(taskType) is not null && Works.Count < TaskLimits.WorkAtOnce ? null
         : Workers.Exists(w => w.TaskType == taskType)
-            ? new Refusal(ErrorCodes.RateLimited, $"All agents that do '{taskType}' here are busy; ask again later, or somebody else.")
-        : new Refusal(ErrorCodes.RateLimited, $"No agent that does '{taskType}' is connected here just now; ask again later, or somebody else.");
+            ? new Refusal(ErrorCodes.RateLimited, $"All agents that serve '{taskType}' on this peer are busy. Retry later, or use another peer.")
+        : new Refusal(ErrorCodes.RateLimited, $"No agent that serves '{taskType}' is currently connected to this peer. Retry later, or use another peer.");
 
-    /// <summary>The agent of a type that has the least to do, and room for more.</summary>
+    /// <summary>Returns the least loaded agent of a task type that has spare capacity, or null if there is no such agent.</summary>
     public Worker? Free(string taskType) => Workers.Where(w => w.TaskType == taskType && LoadOf(w) < w.AtOnce).OrderBy(LoadOf).FirstOrDefault();
 
-    /// <summary>An agent serves a type, on the terms that it gave last.</summary>
+    /// <summary>Registers an agent for a task type, replacing its previous registration for that type.</summary>
     public WorkersState Serve(Worker worker) =>
         this with
         {
             Workers = Workers.RemoveAll(w => w.Agent.Equals(worker.Agent) && w.TaskType == worker.TaskType).Add(worker),
         };
 
-    /// <summary>An agent went away: what it did waits for another one, for a lost connection cancels nothing.</summary>
+    /// <summary>Removes a disconnected agent. A lost connection does not cancel work, so the agent's work items wait for another agent.</summary>
     public WorkersState Lose(IActorRef agent) =>
         this with
         {
@@ -68,13 +68,13 @@ internal sealed record WorkersState
             Works = Works.SetItems(Works.Where(w => agent.Equals(w.Value.Agent)).Select(w => KeyValuePair.Create(w.Key, w.Value with { Agent = null }))),
         };
 
-    /// <summary>A task is there, is done by somebody else, or has another waiter.</summary>
+    /// <summary>Adds or updates a work item.</summary>
     public WorkersState With(Work work) => this with { Works = Works.SetItem(work.Id, work) };
 
-    /// <summary>A task is done, or canceled.</summary>
+    /// <summary>Removes a completed or canceled work item.</summary>
     public WorkersState Without(string id) => this with { Works = Works.Remove(id) };
 
-    /// <summary>Tasks that could begin now, the oldest first, each with who would do it.</summary>
+    /// <summary>Returns the oldest waiting work item that can start now, together with its worker, or null if no work can start.</summary>
     public (Work Work, Worker Worker)? Next() =>
         Works
             .Values.Where(w => w.Agent is null)
