@@ -5,7 +5,7 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
-/// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by <see cref="PeerLock"/>, not
+/// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by <see cref="Election.PeerLock"/>, not
 /// by this table.
 /// </summary>
 internal static class ProcessTable

@@ -96,7 +96,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api)
     private static bool TakesTasks(JsonRpcRequest request) =>
         string.CompareOrdinal(request.Context?.ProtocolVersion, FirstRevision) >= 0 && request.Context?.ClientCapabilities?.Extensions?.ContainsKey(Id) == true;
 
-    private static ResultOrAlternate<CallToolResult> Answer((TaskResult? Task, CallToolResult Said) begun)
+    private static ResultOrAlternate<CallToolResult> Answer((TaskResult? Task, CallToolResult Result) begun)
     {
         if (begun.Task is not { } task)
         {
