@@ -2,40 +2,46 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Guard;
 
-/// <summary>What sessions of this peer may do, beside their budgets. Patterns are whole operation names, or a prefix and <c>*</c>.</summary>
+/// <summary>
+/// The allow list, deny list, rate limit and loop detection that apply to every session, in addition to its budget. A pattern is a complete operation name, or
+/// a prefix followed by <c>*</c>.
+/// </summary>
 public sealed record GuardPolicy
 {
-    /// <summary>Operations that may run; null: every one that is not denied.</summary>
+    /// <summary>The patterns of allowed operations, or null to allow every operation that is not denied.</summary>
     public IReadOnlyList<string>? Allow { get; init; }
 
-    /// <summary>Operations that may not run, whatever <see cref="Allow"/> says.</summary>
+    /// <summary>The patterns of denied operations. These take precedence over <see cref="Allow"/>.</summary>
     public IReadOnlyList<string> Deny { get; init; } = [];
 
-    /// <summary>Most operations that one session may begin in one window of a second: more than an agent makes that waits for each answer.</summary>
+    /// <summary>
+    /// The rate limit: the maximum number of operations that one session can start in a one-second window. The default exceeds the rate of an agent that waits
+    /// for each response.
+    /// </summary>
     public int MaxOperationsPerSecond { get; init; } = 5000;
 
     /// <summary>
-    /// How often in a row the same operation with the same input may fail before it is refused. Another operation, another
-    /// input or a success starts the count again; failures of the network don't count.
+    /// The number of consecutive failures of the same operation with the same input after which that call is rejected. A different operation, a different input
+    /// or a success resets the count. Network failures are not counted.
     /// </summary>
     public int MaxRepeatedFailures { get; init; } = 8;
 
-    /// <summary>Why an operation may not begin now, or null when it may; pure.</summary>
+    /// <summary>Checks whether an operation may start now. Returns the refusal, or null if the operation is allowed.</summary>
     internal Refusal? Check(GuardState state, string operation, string? inputHash, DateTimeOffset now)
     {
         if (Deny.Any(pattern => Matches(pattern, operation)))
-            return new Refusal(ErrorCodes.OperationDenied, $"'{operation}' is on this peer's deny list; use another operation, or change the guard's policy.");
+            return new Refusal(ErrorCodes.OperationDenied, $"Operation '{operation}' is on this peer's deny list. Use another operation, or change the guard policy.");
         if (Allow is { } allow && !allow.Any(pattern => Matches(pattern, operation)))
             return new Refusal(
                 ErrorCodes.OperationDenied,
-                $"'{operation}' is not on this peer's allow list; use another operation, or change the guard's policy."
+                $"Operation '{operation}' is not on this peer's allow list. Use another operation, or change the guard policy."
             );
         if (state.OperationsAt(now) >= MaxOperationsPerSecond)
-            return new Refusal(ErrorCodes.RateLimited, $"The session began {MaxOperationsPerSecond} operations within a second; wait a second.");
+            return new Refusal(ErrorCodes.RateLimited, $"The session reached the rate limit of {MaxOperationsPerSecond} operations per second. Wait one second, then retry.");
         return inputHash is not null && state.RepeatedFailuresOf(operation, inputHash) >= MaxRepeatedFailures
             ? new Refusal(
                 ErrorCodes.LoopDetected,
-                $"'{operation}' failed {MaxRepeatedFailures} times in a row with this input; change the input or use another operation."
+                $"Operation '{operation}' failed {MaxRepeatedFailures} consecutive times with this input. Change the input, or use another operation."
             )
             : null;
     }

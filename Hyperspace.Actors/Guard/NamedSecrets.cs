@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// The secrets that are known by the name before them: <c>password: x</c>, <c>"api_key": "x"</c> at any depth of escaping,
-/// <c>DB_PASSWORD_PROD=x</c>, <c>--private-key x</c>, <c>["--token", "x"]</c>, <c>-u name:x</c>. Pure.
+/// The redaction rules for secrets that are identified by a preceding name. Examples: <c>password: x</c>, <c>"api_key": "x"</c> at any depth of escaping,
+/// <c>DB_PASSWORD_PROD=x</c>, <c>--private-key x</c>, <c>["--token", "x"]</c> and <c>-u name:x</c>.
 /// </summary>
 internal static class NamedSecrets
 {
@@ -15,7 +15,7 @@ internal static class NamedSecrets
     private const int MaxCountDigits = 9;
     private const int AddressLength = 42;
 
-    // A token is many things (text, money, a symbol), so that its value has to look like a secret too.
+    // "token" is ambiguous (text, money, a symbol), so its value must also look like a secret.
     private const string Names =
         "(?:api[ _-]?key|(?:access|auth|refresh|session|bearer|id)[_-]?token|client[ _-]?secret|secret(?:[ _-]?(?:access[ _-]?)?key)?|account[ _-]?key"
         + "|shared[ _-]?access[ _-]?(?:key|signature)|password|passwd|passphrase|pwd|priv(?:ate)?[ _-]?key|mnemonic|seed[ _-]?phrase"
@@ -23,7 +23,7 @@ internal static class NamedSecrets
 
     private const string Suffix = "(?<suffix>[_-][a-z0-9_-]{1,40})?";
 
-    // What ends a suffix that tells of the secret, and is not one.
+    // Name endings that indicate metadata about a secret instead of the secret itself.
     private static readonly FrozenSet<string> About = FrozenSet.ToFrozenSet(
         [
             "age",
@@ -80,7 +80,7 @@ internal static class NamedSecrets
         StringComparer.OrdinalIgnoreCase
     );
 
-    // What follows an option in a text about it.
+    // Words that follow an option name in prose that describes the option.
     private static readonly FrozenSet<string> Prose = FrozenSet.ToFrozenSet(
         [
             "a",
@@ -144,7 +144,9 @@ internal static class NamedSecrets
 
     private static readonly Regex Login = new(@"-(?:u|-user|-proxy-user)(?:(?<quote>\\*[""'`])\s*,?\s*|=|[ \t]+)", Linear);
 
-    /// <summary>The rules: the kind that the placeholder names, what comes before a secret, and whether a value there is one.</summary>
+    /// <summary>
+    /// All named secret rules. Each rule has a placeholder kind, a pattern for the text before the secret, and a predicate that confirms the value.
+    /// </summary>
     public static IReadOnlyList<NamedSecret> All { get; } =
     [new("secret", Field, IsField), new("secret", Option, IsOption), new("credentials", Login, IsLogin)];
 
@@ -173,7 +175,7 @@ internal static class NamedSecrets
         && (value.Quoted || !Prose.Contains(value.Head))
         && (!match.Groups["token"].Success || IsToken(value, named: true));
 
-    /// <summary>A name and a password, unless they are a user and a group.</summary>
+    /// <summary>Returns whether a value is a <c>name:password</c> pair, as opposed to a <c>user:group</c> pair.</summary>
     private static bool IsLogin(string text, Match match, NamedValue value)
     {
         var colon = value.Head.IndexOf(':', StringComparison.Ordinal);
@@ -189,11 +191,11 @@ internal static class NamedSecrets
     {
         var before = match.Index == 0 ? ' ' : text[match.Index - 1];
 
-        // A quote that ends the option has begun it, else it ended a longer text.
+        // A quote after the option must have a matching quote before it. Otherwise the quote closes a longer string.
         return match.Groups["quote"].Length > 0 ? before is '"' or '\'' or '`' : char.IsWhiteSpace(before) || before is '"' or '\'' or '`' or '(' or '[' or ',';
     }
 
-    /// <summary>False for the properties of a secret: how long it is, where it lies.</summary>
+    /// <summary>Returns false if the name refers to metadata about a secret, such as its length or location.</summary>
     private static bool IsMeant(Match match, NamedValue value)
     {
         if (!match.Groups["suffix"].Success)
@@ -224,8 +226,8 @@ internal static class NamedSecrets
     }
 }
 
-/// <summary>A secret that follows a name.</summary>
-/// <param name="Kind">Its name in the placeholder.</param>
-/// <param name="Before">What comes before the value, without backtracking.</param>
-/// <param name="Applies">Whether a value there is meant, given the whole text.</param>
+/// <summary>A redaction rule for a secret that follows a name.</summary>
+/// <param name="Kind">The kind that appears in the placeholder.</param>
+/// <param name="Before">The non-backtracking pattern that matches the text before the value.</param>
+/// <param name="Applies">Returns whether the value is a secret, given the whole text.</param>
 internal sealed record NamedSecret(string Kind, Regex Before, Func<string, Match, NamedValue, bool> Applies);

@@ -1,20 +1,22 @@
 namespace Hyperspace.Actors.Guard;
 
-/// <summary>A value that stands behind a name, in the notations of JSON, YAML, programs, shells and connection strings.</summary>
-/// <param name="Start">Where it begins, behind its quote.</param>
-/// <param name="Quote">Its quote; null when it has none.</param>
-/// <param name="Escapes">How many backslashes are before its quote.</param>
-/// <param name="Head">Its first characters, as they are escaped. What is decided from them takes bounded time.</param>
+/// <summary>A value that follows a name in JSON, YAML, source code, a shell command or a connection string.</summary>
+/// <param name="Start">The index of the value's first character, after any opening quote.</param>
+/// <param name="Quote">The quote character, or null if the value is unquoted.</param>
+/// <param name="Escapes">The number of backslashes before the opening quote.</param>
+/// <param name="Head">The first characters of the value, still escaped. Rules inspect only these characters, so each check takes bounded time.</param>
 internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, string Head)
 {
     private const int MaxHead = 64;
     private const int MaxNextName = 64;
     private const string Placeholder = "[redacted:";
 
-    /// <summary>It stands in quotes.</summary>
+    /// <summary>Whether the value is quoted.</summary>
     public bool Quoted => Quote is not null;
 
-    /// <summary>The value that begins at <paramref name="at"/>; null when there is none, or another structure, or it is taken out already.</summary>
+    /// <summary>
+    /// Parses the value that starts at <paramref name="at"/>. Returns null if the value is empty, is a nested structure, or is already redacted.
+    /// </summary>
     public static NamedValue? At(string text, int at)
     {
         var begin = at;
@@ -34,14 +36,14 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
             };
     }
 
-    /// <summary>Where it ends, before its quote.</summary>
+    /// <summary>Returns the index at which the value ends, before any closing quote.</summary>
     public int EndIn(string text) => EndIn(text, text.Length);
 
     private int EndIn(string text, int limit) => Quote is { } quote ? QuotedEnd(text, Start, limit, quote, Escapes) : BareEnd(text, Start, limit);
 
     /// <summary>
-    /// Where a quoted value ends: at its quote with as many backslashes as the opening one had, or at the quote with fewer that ends
-    /// the text around it, or with the line. An escaped quote inside has <paramref name="escapes"/> + 1 more backslashes.
+    /// Finds the end of a quoted value. The value ends at a quote with as many backslashes as the opening quote, at a quote with fewer backslashes that closes
+    /// the enclosing string, or at the end of the line. An escaped quote inside the value has <paramref name="escapes"/> + 1 additional backslashes.
     /// </summary>
     private static int QuotedEnd(string text, int start, int limit, char quote, int escapes)
     {
@@ -61,7 +63,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
             var backslashes = i - run;
             if (text[i] == quote && (backslashes < escapes || (backslashes - escapes) % (2 * (escapes + 1)) == 0))
             {
-                // Backslashes that the value itself ends with are its own.
+                // Trailing backslashes that are not part of the closing quote belong to the value.
                 return backslashes < escapes ? run : i - escapes;
             }
         }
@@ -69,7 +71,9 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
         return limit;
     }
 
-    /// <summary>Where a value without quotes ends: with what can't be in the middle of one, or with punctuation that nothing of it follows.</summary>
+    /// <summary>
+    /// Finds the end of an unquoted value: the first character that cannot occur inside a value, or punctuation that is not followed by more of the value.
+    /// </summary>
     private static int BareEnd(string text, int start, int limit)
     {
         if (start < text.Length && (text[start] is ':' or ',' or ';' or ')' or ']' or '}' || (text[start] is '{' or '[' && EndsAt(text, start + 1))))
@@ -88,7 +92,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
         return limit;
     }
 
-    /// <summary>Nothing of the value is at <paramref name="i"/>: the text, the line or the word ends, or another name begins.</summary>
+    /// <summary>Returns whether the value stops at <paramref name="i"/>, because the text, line or word ends there or another name begins.</summary>
     private static bool EndsAt(string text, int i)
     {
         if (i >= text.Length || char.IsWhiteSpace(text[i]) || text[i] is '"' or '\'' or '\\' or '`' or ',' or ';' or ')' or ']' or '}')

@@ -3,9 +3,9 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// Takes out of a text its secrets, as <see cref="Redaction"/> does, and where it comes from: paths of files, repositories, and the names of people
-/// and projects that the places of the work tell. A run that an agent records on purpose needs its paths, so this is only for what was written for
-/// nobody else. Pure.
+/// Redacts secrets, as <see cref="Redaction"/> does, and also details that reveal where text came from: file paths, repositories, and the names of people and
+/// projects found in the working locations. Use this type only for text that was not written to be shared, because a run that an agent records deliberately
+/// needs its paths.
 /// </summary>
 public sealed partial class PersonalDetails
 {
@@ -14,7 +14,7 @@ public sealed partial class PersonalDetails
     private const int MaxNameLength = 48;
     private const int LongEnoughInsideWords = 5;
 
-    // What many people call their folders and accounts tells nobody who they are.
+    // Common folder and account names, which identify no one.
     private static readonly HashSet<string> Common = new(StringComparer.OrdinalIgnoreCase)
     {
         "home",
@@ -85,18 +85,18 @@ public sealed partial class PersonalDetails
         "data",
     };
 
-    // What a path may consist of; some of it may be taken out already.
+    // One path character, or a placeholder for a part that is already redacted.
     private const string Part = @"(?:[\w.@+~$%{}*-]|\[redacted:[a-z-]+\])";
 
-    // An address is matched as a whole, so that its path isn't taken for one of a file.
+    // Match URLs whole, so that a URL's path is not mistaken for a file path.
     private static readonly Regex PathLike = new(@"[A-Za-z][A-Za-z0-9+.-]*://[^\s""'<>]+|(?:[A-Za-z]:)?" + Part + @"*(?:[/\\]+" + Part + @"+)+[/\\]?", Linear);
 
     private static readonly Regex PersonWithAddress = new(@"\p{L}[\p{L}.'-]*(?: \p{L}[\p{L}.'-]*){0,3} <\[redacted:email\]", Linear);
 
     private readonly Regex? _names;
 
-    /// <summary>Knows the names in some places.</summary>
-    /// <param name="places">Folders, addresses of repositories, and names of accounts; the first 128 names in them count.</param>
+    /// <summary>Creates a redactor for the names that occur in the given locations.</summary>
+    /// <param name="places">Folders, repository URLs and account names. Only the first 128 names found in them are used.</param>
     public PersonalDetails(IEnumerable<string> places)
     {
         var names = places
@@ -112,7 +112,7 @@ public sealed partial class PersonalDetails
         _names = names.Count == 0 ? null : new Regex(string.Join('|', names), RegexOptions.IgnoreCase | Linear);
     }
 
-    /// <summary>The text without them; a path keeps its file's extension.</summary>
+    /// <summary>Returns the text with secrets and personal data redacted. A redacted path keeps its file extension.</summary>
     public string Apply(string text)
     {
         var safe = Redaction.Apply(text);
@@ -123,17 +123,17 @@ public sealed partial class PersonalDetails
         return _names?.Replace(withoutPeople, match => IsName(withoutPeople, match) ? "[redacted:name]" : match.Value) ?? withoutPeople;
     }
 
-    /// <summary>What stands for a text that is a path as a whole, spaces and all.</summary>
+    /// <summary>Returns the placeholder for a string that is entirely a path, including any spaces.</summary>
     public static string Placeholder(string path) => "[redacted:path]" + Extension().Match(path).Value;
 
-    /// <summary>Words of a name may be written together or apart.</summary>
+    /// <summary>Builds a pattern that matches the words of a name with or without separators.</summary>
     private static string? PatternOf(string name)
     {
         var words = Word().Matches(name).Select(word => Regex.Escape(word.Value)).ToList();
         return words.Count == 0 ? null : string.Join("[-_. ]?", words);
     }
 
-    /// <summary>A short name is only one as a word of its own, also in camel case.</summary>
+    /// <summary>Returns whether a match is a name. A short name matches only as a whole word, where camel case also separates words.</summary>
     private static bool IsName(string text, Match match)
     {
         var end = match.Index + match.Length;
@@ -144,7 +144,10 @@ public sealed partial class PersonalDetails
             );
     }
 
-    /// <summary>Absolute, of a home, or with a file's extension; no address of the web, no part of the system, and no "and/or".</summary>
+    /// <summary>
+    /// Returns whether a match is a file path, such as an absolute path, a home-relative path or a path with a file extension. Web URLs, system directories and
+    /// phrases like "and/or" are excluded.
+    /// </summary>
     private static bool IsPath(string text, Match match)
     {
         var path = match.Value;

@@ -3,30 +3,29 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Actors.Guard;
 
-/// <summary>A text without its secrets.</summary>
-/// <param name="Text">What may leave.</param>
-/// <param name="Found">How many secrets of each kind were replaced, by kind as in the placeholder <c>[redacted:kind]</c>.</param>
+/// <summary>The result of redacting a string.</summary>
+/// <param name="Text">The redacted text, which is safe to send to other peers.</param>
+/// <param name="Found">The number of replaced secrets, keyed by the kind in the <c>[redacted:kind]</c> placeholder.</param>
 internal sealed record RedactedText(string Text, IReadOnlyDictionary<string, int> Found);
 
 /// <summary>
-/// Takes out of a text what must not leave the peer: credentials, keys, tokens and cookies, payment cards, IBANs, phone
-/// numbers, e-mail addresses, seed phrases, addresses of private nets, and user names in paths. Pure, in linear time,
-/// and idempotent. Public addresses and bare hashes stay: runs are made of them, and a hash looks like a hex key, so a
-/// hex key is only known by its name.
+/// Redacts data that must not leave the peer: credentials, keys, tokens, cookies, payment card numbers, IBANs, phone numbers, email addresses, seed phrases,
+/// private network addresses, and user names in paths. Redaction is idempotent, runs in linear time and has no side effects. Public addresses and bare hashes
+/// are preserved because runs depend on them. A hex key looks like a hash, so it is detected only by the name before it.
 /// </summary>
 public static class Redaction
 {
     private const int MaxRounds = 8;
 
-    /// <summary>The text without its secrets.</summary>
+    /// <summary>Returns the text with its secrets redacted.</summary>
     public static string Apply(string text) => Scan(text).Text;
 
-    /// <summary>The text without its secrets, and what they were.</summary>
+    /// <summary>Redacts a string and counts the secrets of each kind.</summary>
     internal static RedactedText Scan(string text)
     {
         var found = new Dictionary<string, int>(StringComparer.Ordinal);
 
-        // What stood right beside a secret may be seen as one only after it is gone.
+        // Redacting one secret can expose an adjacent secret, so repeat until nothing changes.
         for (var round = 0; round < MaxRounds && Pass(text, found) is var next && !ReferenceEquals(next, text); round++)
         {
             text = next;
@@ -35,7 +34,7 @@ public static class Redaction
         return new RedactedText(text, found);
     }
 
-    /// <summary>The text after all rules went over it once; the very text when none applied.</summary>
+    /// <summary>Applies every rule once. Returns the same string instance if no rule matched.</summary>
     private static string Pass(string text, Dictionary<string, int> found)
     {
         var before = found.Values.Sum();
@@ -102,9 +101,11 @@ public static class Redaction
     private static void Count(Dictionary<string, int> found, string kind) => found[kind] = found.GetValueOrDefault(kind) + 1;
 }
 
-/// <summary>A form of secret that a regular expression finds.</summary>
-/// <param name="Kind">Its name in the placeholder.</param>
-/// <param name="Pattern">Without backtracking.</param>
-/// <param name="Replacement">As <see cref="Match.Result"/> takes it.</param>
-/// <param name="Applies">Whether a match is meant, given the whole text: what comes before it cannot be looked at without backtracking.</param>
+/// <summary>A redaction rule based on a regular expression.</summary>
+/// <param name="Kind">The kind that appears in the placeholder.</param>
+/// <param name="Pattern">The non-backtracking pattern that matches the secret.</param>
+/// <param name="Replacement">The replacement pattern, in the syntax of <see cref="Match.Result"/>.</param>
+/// <param name="Applies">
+/// Returns whether a match is a secret, given the whole text. This predicate is needed because non-backtracking patterns cannot look behind.
+/// </param>
 internal sealed record RedactionPattern(string Kind, Regex Pattern, string Replacement, Func<string, Match, bool> Applies);

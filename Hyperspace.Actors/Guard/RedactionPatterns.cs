@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Actors.Guard;
 
-/// <summary>The secrets that a regular expression finds, in the order in which they are taken out.</summary>
+/// <summary>The redaction rules based on regular expressions, in the order in which they are applied.</summary>
 internal static class RedactionPatterns
 {
     private const RegexOptions Linear = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant;
@@ -11,11 +11,11 @@ internal static class RedactionPatterns
         "(?:api[_-]?key|(?:access_|auth_|id_|refresh_)?token|sig|signature|auth|password|passwd|pwd|secret|client_secret|session(?:id)?|sid|jwt|"
         + "x-amz-(?:signature|credential|security-token)|x-goog-(?:signature|credential))";
 
-    /// <summary>Credentials that are known by their form, or by a header.</summary>
+    /// <summary>The rules for credentials that are recognized by their format or by a header name.</summary>
     public static IReadOnlyList<RedactionPattern> Credentials { get; } =
     [
         Of("private-key", @"-----BEGIN [A-Z ]*PRIVATE KEY(?: BLOCK)?-----[\s\S]*?(?:-----END [A-Z ]*PRIVATE KEY(?: BLOCK)?-----|$)"),
-        // Headers before what looks like their values: the scheme stays, since it tells how to call.
+        // Header rules run before the rules for bare values. The scheme is preserved because it shows how to make the call.
         Of("token", @"\bbearer\s+[A-Za-z0-9._~+/=-]{8,}", "Bearer [redacted:token]", RegexOptions.IgnoreCase),
         Of(
             "token",
@@ -61,7 +61,7 @@ internal static class RedactionPatterns
         Of("private-key", @"\bnsec1[02-9ac-hj-np-z]{58}\b"),
         Of("private-key", @"\b[xyztuv]prv[1-9A-HJ-NP-Za-km-z]{90,}"),
         Of("private-key", @"\b[5KL][1-9A-HJ-NP-Za-km-z]{50,51}\b"),
-        // Words without quotes; other values of names are NamedSecrets.
+        // Unquoted seed phrases. Other named values are handled by NamedSecretRedaction.
         Of(
             "secret",
             @"((?:(?:mnemonic|(?:seed|recovery)[ _-]?phrase)\s*(?:[:=]|is)|--?mnemonic)\s*)[a-z]{3,8}(?:\s+[a-z]{3,8}){11,23}",
@@ -70,7 +70,9 @@ internal static class RedactionPatterns
         ),
     ];
 
-    /// <summary>What tells who somebody is; taken out after credentials, which it may be a part of.</summary>
+    /// <summary>
+    /// The rules for data that identifies a person. These rules run after the credential rules, because such data can be part of a credential.
+    /// </summary>
     public static IReadOnlyList<RedactionPattern> People { get; } =
     [
         Of("email", @"[A-Za-z0-9._%+-]+@[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)*\.[A-Za-z]{2,}"),
@@ -92,15 +94,15 @@ internal static class RedactionPatterns
         Func<string, Match, bool>? applies = null
     ) => new(kind, new Regex(pattern, Linear | options), replacement ?? $"[redacted:{kind}]", applies ?? ((_, _) => true));
 
-    /// <summary>No word of a sentence, and no address.</summary>
+    /// <summary>Returns whether a value looks like a random token instead of an ordinary word or a URL.</summary>
     private static bool LooksRandom(ReadOnlySpan<char> text) =>
         !text.Contains("://", StringComparison.Ordinal) && (text.ContainsAnyInRange('0', '9') || text[1..].ContainsAnyInRange('A', 'Z') || text.Length >= 24);
 
-    /// <summary>A port, or what stands for one.</summary>
+    /// <summary>Returns whether a value is a port number or a placeholder for a port.</summary>
     private static bool IsPort(ReadOnlySpan<char> text) =>
         !text.ContainsAnyExceptInRange('0', '9') || text[0] is '$' or '{' or '%' || text.Equals("port", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>A path of its own, not the middle of another one or of an address, and not of a user that every machine has.</summary>
+    /// <summary>Returns whether a match is a user's home directory. Matches inside another path or URL and built-in account names are excluded.</summary>
     private static bool IsHome(string text, Match match) =>
         (match.Index == 0 || !(char.IsLetterOrDigit(text[match.Index - 1]) || text[match.Index - 1] is '.' or '_' or '-' or '~' or ']' or '}'))
         && match.Groups[2].Value is not ("Shared" or "Public" or "Default" or "All" or "." or "..");

@@ -6,15 +6,15 @@ using System.Net.Sockets;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// Looks for a secret that begins at an index: gives its end, or 0. Looks at a bounded number of characters, so that a
-/// pass over a text is linear.
+/// Checks for a secret that starts at an index. Returns the end index of the secret, or 0 if there is no secret. A scanner reads a bounded number of
+/// characters, so a full pass takes linear time.
 /// </summary>
-/// <param name="text">The text.</param>
-/// <param name="start">Where the secret would begin.</param>
-/// <param name="from">Where the text begins for this scan: what is before is taken out already.</param>
+/// <param name="text">The text to scan.</param>
+/// <param name="start">The index at which the secret would start.</param>
+/// <param name="from">The index that is treated as the start of the text. The text before it has already been redacted.</param>
 internal delegate int SecretScan(string text, int start, int from);
 
-/// <summary>The secrets that take arithmetic to tell from what looks like them.</summary>
+/// <summary>The scanners for secrets that need a checksum or range check to distinguish them from similar text.</summary>
 internal static class RedactionScans
 {
     private const int MaxCardDigits = 19;
@@ -30,17 +30,20 @@ internal static class RedactionScans
             + "SM27ST25SV28TL23TN24TR26UA29VA22VG24XK20"
     );
 
-    // Words of prose that no BIP-39 list has.
+    // Common English words that are not in any BIP-39 word list.
     private static readonly FrozenSet<string> NoSeedWords = FrozenSet.ToFrozenSet(
         ["the", "and", "for", "are", "was", "not", "but", "from", "have", "has", "were", "its", "which", "their", "been", "into", "than", "them"],
         StringComparer.Ordinal
     );
 
-    /// <summary>All of them, with the kind that the placeholder names.</summary>
+    /// <summary>All scanners, each with the kind that appears in its placeholder.</summary>
     public static IReadOnlyList<(string Kind, SecretScan Find)> All { get; } =
     [("iban", Iban), ("card", Card), ("phone", Phone), ("private-address", PrivateIPv4), ("private-address", PrivateIPv6), ("seed-phrase", SeedPhrase)];
 
-    /// <summary>A payment card: a known prefix with its length, and the Luhn check; single spaces or dashes between groups.</summary>
+    /// <summary>
+    /// Matches a payment card number with a known prefix, the corresponding length and a valid Luhn checksum. Groups may be separated by single spaces or
+    /// dashes.
+    /// </summary>
     private static int Card(string text, int start, int from)
     {
         if (!char.IsAsciiDigit(text[start]) || !BeginsNumber(text, start, from))
@@ -108,7 +111,7 @@ internal static class RedactionScans
         return sum % 10 == 0;
     }
 
-    /// <summary>An IBAN of its country's length whose check digits hold (mod 97); single spaces between groups.</summary>
+    /// <summary>Matches an IBAN with the correct length for its country and valid mod-97 check digits. Groups may be separated by single spaces.</summary>
     private static int Iban(string text, int start, int from)
     {
         if (
@@ -151,7 +154,9 @@ internal static class RedactionScans
         return remainder;
     }
 
-    /// <summary>A phone number: international with its plus, or ten digits as (3) 3-4; dates, versions and bare numbers stay.</summary>
+    /// <summary>
+    /// Matches an international phone number with a leading plus sign, or ten digits grouped as (3) 3-4. Dates, versions and plain numbers do not match.
+    /// </summary>
     private static int Phone(string text, int start, int from)
     {
         var international = text[start] == '+';
@@ -237,7 +242,9 @@ internal static class RedactionScans
         }
     }
 
-    /// <summary>An IPv4 address of a private net (RFC 1918), link-local or shared (RFC 6598). Loopback stays: it names no one.</summary>
+    /// <summary>
+    /// Matches a private (RFC 1918), link-local or shared (RFC 6598) IPv4 address. Loopback addresses do not match, because they identify no one.
+    /// </summary>
     private static int PrivateIPv4(string text, int start, int from)
     {
         if (text[start] is not '1' || !BeginsNumber(text, start, from))
@@ -266,7 +273,7 @@ internal static class RedactionScans
         return isPrivate && !goesOn ? i : 0;
     }
 
-    /// <summary>An IPv6 address that is unique local (fc00::/7) or link-local (fe80::/10).</summary>
+    /// <summary>Matches a unique local (fc00::/7) or link-local (fe80::/10) IPv6 address.</summary>
     private static int PrivateIPv6(string text, int start, int from)
     {
         if (text[start] is not ('f' or 'F') || (start > from && (char.IsLetterOrDigit(text[start - 1]) || text[start - 1] == ':')))
@@ -294,7 +301,9 @@ internal static class RedactionScans
             : 0;
     }
 
-    /// <summary>A line or quoted text that is nothing but 12, 15, 18, 21 or 24 short lower-case words, none of which only prose has.</summary>
+    /// <summary>
+    /// Matches a line or quoted string that consists of exactly 12, 15, 18, 21 or 24 short lowercase words, none of which is in <see cref="NoSeedWords"/>.
+    /// </summary>
     private static int SeedPhrase(string text, int start, int from)
     {
         if (!char.IsAsciiLetterLower(text[start]) || (start > from && text[start - 1] is not ('"' or '\'' or '\n')))

@@ -8,12 +8,12 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// Reports to the reputation how far other authors' outcomes agree with this peer's own and with each other's. Asks <see cref="MatrixActor"/> for
-/// them some time after they have changed.
+/// Reports to the reputation actor how well other authors' outcomes agree with this peer's outcomes and with each other. The actor requests the data from
+/// <see cref="MatrixActor"/> shortly after outcomes change.
 /// </summary>
 internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
 {
-    // Changes are collected for this long.
+    // Changes are batched for this long.
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly IActorRef _matrix;
@@ -36,7 +36,7 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
         Receive<Status.Failure>(failed =>
         {
             _comparing = false;
-            _log.Error(failed.Cause, "Comparing the authors of the matrix failed, which is a defect.");
+            _log.Error(failed.Cause, "Unexpected exception while comparing matrix authors.");
         });
     }
 
@@ -75,7 +75,7 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
             return;
         }
 
-        // Outside the actor: with many authors it takes longer than the interval.
+        // Run outside the actor, because with many authors the comparison takes longer than the debounce delay.
         _comparing = true;
         var (random, witnessWeightOf) = (
             new Random(_services.Random.Next()),
@@ -92,22 +92,22 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Outcomes of this peer or of others have changed.</summary>
+    /// <summary>Signals that local or remote outcomes have changed.</summary>
     public sealed class OutcomesChanged
     {
-        /// <summary>The one instance.</summary>
+        /// <summary>The singleton instance.</summary>
         public static OutcomesChanged Instance { get; } = new();
     }
 
-    /// <summary>To the matrix; answered with <see cref="Agreement"/>.</summary>
-    /// <param name="WithOpinions">Whether <see cref="Agreement.Opinions"/> are needed, which are large.</param>
+    /// <summary>Requests agreement data from the matrix actor. The reply is <see cref="Agreement"/>.</summary>
+    /// <param name="WithOpinions">Whether to include <see cref="Agreement.Opinions"/>, which can be large.</param>
     public sealed record GetAgreement(bool WithOpinions);
 
-    /// <summary>How other authors' outcomes agree with this peer's own.</summary>
-    /// <param name="Predictions">Of the own outcomes since the last request: what the authors had published before.</param>
-    /// <param name="All">Of everything that the authors have published.</param>
-    /// <param name="Recent">Of what they published recently.</param>
-    /// <param name="Opinions">The authors' outcomes, to compare them with each other; null when not requested.</param>
+    /// <summary>The agreement between other authors' outcomes and this peer's outcomes.</summary>
+    /// <param name="Predictions">How well each author's earlier outcomes predicted the local outcomes recorded since the last request.</param>
+    /// <param name="All">The agreement over everything that each author has published.</param>
+    /// <param name="Recent">The agreement over each author's recent outcomes.</param>
+    /// <param name="Opinions">The authors' outcomes for comparison with each other, or null if they were not requested.</param>
     public sealed record Agreement(
         IReadOnlyList<Replay> Predictions,
         IReadOnlyList<Replay> All,

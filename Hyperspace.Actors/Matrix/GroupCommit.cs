@@ -5,19 +5,21 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Commits the changes of many messages at once, and only then does what depends on them. For one thread at a time.</summary>
-/// <param name="store">The file.</param>
-/// <param name="schedule">Has <see cref="Commit"/> called behind the messages that wait now.</param>
-/// <param name="failure">The answer to those whose changes could not be written.</param>
+/// <summary>Commits the changes of many messages in one transaction, then runs the callbacks that depend on them. This type is not thread-safe.</summary>
+/// <param name="store">The store to commit.</param>
+/// <param name="schedule">Schedules a call to <see cref="Commit"/> after the messages that are currently in the mailbox.</param>
+/// <param name="failure">The reply to send to callers whose changes could not be written.</param>
 internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal failure)
 {
     private readonly List<(Action Done, IActorRef? ReplyTo)> _waiting = [];
     private bool _isScheduled;
     private Task _done = Task.CompletedTask;
 
-    /// <summary>Schedules a commit if there is anything to commit or to do.</summary>
-    /// <param name="done">Done after the commit, in the order of the calls; on any thread where it waits for the peer's database.</param>
-    /// <param name="replyTo">Notified of a failure instead.</param>
+    /// <summary>Schedules a commit if there are uncommitted changes or a callback is given.</summary>
+    /// <param name="done">
+    /// The callback to run after the commit. Callbacks run in call order, and may run on any thread if the commit waits for the peer's database.
+    /// </param>
+    /// <param name="replyTo">The actor that receives a refusal if the commit fails, in which case the callback does not run.</param>
     public void Schedule(Action? done = null, IActorRef? replyTo = null)
     {
         if (done is not null)
@@ -32,8 +34,8 @@ internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal fa
         }
     }
 
-    /// <summary>Commits all changes.</summary>
-    /// <exception cref="SqliteException">Nothing was written: what is in memory is not in the file.</exception>
+    /// <summary>Commits all pending changes.</summary>
+    /// <exception cref="SqliteException">Nothing was written, so the in-memory state no longer matches the file.</exception>
     public void Commit()
     {
         _isScheduled = false;
@@ -68,10 +70,11 @@ internal sealed class GroupCommit(MatrixStore store, Action schedule, Refusal fa
         }
         catch (DatabaseException e)
         {
-            var refusal = new Refusal(ErrorCodes.JournalFailed, $"It counts here, and is undone if this process ends before its database is back. {e.Message}");
+            var refusal = new Refusal(ErrorCodes.JournalFailed, $"The change was applied locally but not saved to the database. "
+                + $"The change is lost if this process exits before the database is available again. {e.Message}");
             waiting.ForEach(w => w.ReplyTo?.Tell(refusal, ActorRefs.NoSender));
 
-            // What nobody is to be told of goes on from the file.
+            // Callbacks without a caller to notify still run, because the local file has their changes.
             waiting.RemoveAll(w => w.ReplyTo is not null);
         }
 

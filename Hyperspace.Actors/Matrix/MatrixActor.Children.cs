@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>What the children ask for, and neighbours by <c>matrix.sync</c>.</summary>
+/// <summary>Handles requests from child actors and <c>matrix.sync</c> requests from neighbors.</summary>
 internal sealed partial class MatrixActor
 {
     private void ReceivesOfChildren()
@@ -45,7 +45,7 @@ internal sealed partial class MatrixActor
     {
         Receive<MatrixSyncRequest>(request =>
         {
-            // Neighbours are given only what is committed: after a crash this peer would replace the rest by something else.
+            // Send only committed data to neighbors. After a crash, this peer could replace uncommitted data with different data.
             if (_state.Store.IsDirty)
             {
                 _commits.Commit();
@@ -71,7 +71,7 @@ internal sealed partial class MatrixActor
 
     private void OutcomesChanged() => _comparison.Tell(AuthorComparisonActor.OutcomesChanged.Instance);
 
-    // Votes and runs do not wait for the model: they use the vector of a query that was searched for before.
+    // Votes and runs do not wait for the model. They use the cached vector if the query was searched earlier.
     private IReadOnlyList<Scored> EmbeddedHits(string query) => _embeddings?.Rank(query) ?? [];
 
     private void AnswerWithEmbedding(string query, object request)
@@ -91,6 +91,6 @@ internal sealed partial class MatrixActor
         {
             MatrixCommands.Search search => new MatrixHits(_state.Search(search.Query, search.Types, search.Limit, EmbeddedHits(search.Query))),
             MatrixMessages.Score score => new MatrixMessages.Scores(_state.Score(score.Query, EmbeddedHits(score.Query))),
-            _ => throw new ArgumentOutOfRangeException(nameof(request), request, "Not a request that is answered with embeddings."),
+            _ => throw new ArgumentOutOfRangeException(nameof(request), request, "This request type does not use embeddings."),
         };
 }

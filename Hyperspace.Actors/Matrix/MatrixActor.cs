@@ -17,13 +17,13 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// Search over every capability that this peer knows, and what is learnt of their use: persists in <c>matrix.db</c>, then replies and gossips.
-/// Changes that arrive while a commit waits are part of the same commit. Its children ask it for what they work on: <see cref="MatrixSyncActor"/>,
-/// <see cref="AuthorComparisonActor"/>, and <see cref="EmbedderActor"/> when a model is configured.
+/// Searches all capabilities known to this peer and learns from the outcomes of their use. Changes are persisted to <c>matrix.db</c> before the actor replies
+/// or gossips. Changes that arrive while a commit is pending join that commit. The child actors <see cref="MatrixSyncActor"/>,
+/// <see cref="AuthorComparisonActor"/> and, if a model is configured, <see cref="EmbedderActor"/> request their data from this actor.
 /// </summary>
 internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 {
-    // Outcomes are collected for this long before they are published as one delta.
+    // Outcomes are batched for this long, then published as one delta.
     private static readonly TimeSpan PublishDelay = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan FullWarningInterval = TimeSpan.FromMinutes(10);
@@ -31,7 +31,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     // Rejected envelopes are requested again after one to two of these intervals.
     private static readonly TimeSpan RejectedInterval = TimeSpan.FromMinutes(15);
 
-    // A vote of another author costs a search when it helps to choose the mixture.
+    // Using another author's vote to choose the mixture costs one search, so it is rate limited.
     private const int ValidationsPerSecond = 8;
 
     private readonly MatrixServices _services;
@@ -48,7 +48,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private long _validationSecond;
     private int _validations;
 
-    /// <summary>Opens the file.</summary>
+    /// <summary>Opens the matrix store and starts the child actors.</summary>
     public MatrixActor(MatrixServices services, IReadOnlyActorRegistry registry)
     {
         _services = services;
@@ -57,7 +57,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         var store = MatrixStore.Open(services.DataDirectory, out var replaced);
         if (replaced is not null)
         {
-            _log.Warning("The matrix starts empty: its file was renamed, because {0}. Neighbours return what was gossiped.", replaced);
+            _log.Warning("The matrix is starting empty. The old database file was renamed because {0}. Gossiped data will be restored from neighbors.", replaced);
         }
 
         try
@@ -67,7 +67,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
         catch
         {
-            // An actor that was never made is never stopped, and the next one needs the file's lock.
+            // PostStop does not run if the constructor throws, and the next instance needs the file lock.
             store.Dispose();
             throw;
         }
@@ -84,7 +84,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             }
             else
             {
-                _log.Warning("Search works without the embedding model: {0}", model.Missing);
+                _log.Warning("The embedding model is unavailable, so search runs without it: {0}", model.Missing);
             }
         }
 
@@ -111,14 +111,14 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<GossipReceived>(OnGossip);
         Receive<GossipSubscribed>(_ => { });
         Receive<GossipPublished>(_ => { });
-        Receive<Refusal>(refusal => _log.Warning("What was learnt of capabilities was not gossiped: {0}", refusal.Message));
+        Receive<Refusal>(refusal => _log.Warning("Failed to gossip capability outcomes: {0}", refusal.Message));
         Receive<Tick>(OnTick);
         ReceivesOfChildren();
     }
 
-    /// <summary>The answer to a vote that could not be written, and to everything while the matrix restarts after that.</summary>
+    /// <summary>The reply to a vote that could not be written, and to all requests while the matrix actor restarts after that failure.</summary>
     public static Refusal Unwritten { get; } =
-        new(ErrorCodes.JournalFailed, "The matrix could not be written, so nothing changed. Check the disk of the data directory, then try again.");
+        new(ErrorCodes.JournalFailed, "The matrix could not be written, and nothing was changed. Check the data directory's disk, then retry.");
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -154,7 +154,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             }
             catch (SqliteException e)
             {
-                _log.Warning(e, "The last changes of the matrix were not written.");
+                _log.Warning(e, "Failed to write the final matrix changes during shutdown.");
             }
         }
 
@@ -163,7 +163,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private void Feedback(MatrixCommands.Feedback vote)
     {
-        // What is learnt leaves this peer: the vote as text, the sums as hashed words.
+        // Redact first, because the query leaves this peer: as text in the vote, and as hashed words in the sums.
         var query = Redaction.Apply(vote.Query);
         if (MatrixChecks.Of(vote with { Query = query }) is { } refusal)
         {
@@ -175,7 +175,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         if (ordinal == 0)
         {
             Sender.Tell(
-                new Refusal(ErrorCodes.TooLarge, $"This peer has learnt of {MatrixModel.MaxCapabilities} capabilities already; further ones find no room.")
+                new Refusal(ErrorCodes.TooLarge, $"This peer already has outcomes for the maximum of {MatrixModel.MaxCapabilities} capabilities and cannot add another.")
             );
             return;
         }
@@ -184,7 +184,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _commits.Schedule(
             () =>
             {
-                // Nobody takes a peer's votes on its own capabilities: they count here only.
+                // Other peers reject a peer's votes on its own capabilities, so these votes count only locally.
                 if (!MatrixModel.IsOwn(_self, vote.Id))
                 {
                     var envelope = MatrixGossip.SealVote(_services.Identity, vote.Id, query, vote.Vote > 0, ordinal, _services.Clock.Next());
@@ -224,7 +224,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         {
             _lastFullWarning = now;
             _log.Warning(
-                "The index is full with {0} capabilities: search does not find {1} of {2} until others expire. "
+                "The capability index is full ({0} entries). Search will not find {1} capabilities of peer {2} until other entries expire. "
                     + "This warning is logged at most every {3} minutes.",
                 _state.Index.Count,
                 refused,

@@ -4,43 +4,46 @@ using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Validates requests to the matrix; pure.</summary>
+/// <summary>Validates requests to the matrix.</summary>
 internal static class MatrixChecks
 {
-    /// <summary>Most hits of a search.</summary>
+    /// <summary>The maximum number of hits that a search can request.</summary>
     public const int MaxLimit = 100;
 
-    /// <summary>Why a search is not answered; null: it is.</summary>
+    /// <summary>Validates a search. Returns the refusal, or null if the search is valid.</summary>
     public static Refusal? Of(MatrixCommands.Search search) =>
         search switch
         {
-            { Limit: < 1 or > MaxLimit } => new Refusal(ErrorCodes.InvalidParams, $"limit is 1 to {MaxLimit}."),
+            { Limit: < 1 or > MaxLimit } => new Refusal(ErrorCodes.InvalidParams, $"Invalid limit: expected 1 to {MaxLimit}."),
             _ when string.IsNullOrWhiteSpace(search.Query) || search.Query.Length > MatrixGossip.MaxQuery => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"query has 1 to {MatrixGossip.MaxQuery} characters: what is to be done, in words."
+                $"Invalid query: expected a task description of 1 to {MatrixGossip.MaxQuery} characters."
             ),
             _ when search.Types.Any(t => t is not ("tool" or "skill" or "agent")) => new Refusal(
                 ErrorCodes.InvalidParams,
-                "types[] may hold \"tool\", \"skill\" and \"agent\"."
+                "Invalid types: each entry must be \"tool\", \"skill\" or \"agent\"."
             ),
             _ => null,
         };
 
-    /// <summary>Why a vote of this peer's is not taken; null: it is.</summary>
-    /// <param name="vote">Its query without secrets: that is what is learnt.</param>
+    /// <summary>Validates a local vote. Returns the refusal, or null if the vote is valid.</summary>
+    /// <param name="vote">The vote, with its query already redacted, because the matrix learns from the redacted query.</param>
     public static Refusal? Of(MatrixCommands.Feedback vote) =>
         vote switch
         {
-            { Vote: not (1 or -1) } => new Refusal(ErrorCodes.InvalidParams, "vote is 1 or -1."),
-            _ when !MatrixGossip.IsCapability(vote.Id) => new Refusal(ErrorCodes.InvalidParams, "id is that of a capability, as matrix.search gives it."),
+            { Vote: not (1 or -1) } => new Refusal(ErrorCodes.InvalidParams, "Invalid vote: expected 1 or -1."),
+            _ when !MatrixGossip.IsCapability(vote.Id) => new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a capability id returned by matrix.search."),
             _ when !CanLearn(vote.Id, vote.Query) => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"query is what was asked, in words, with at most {MatrixGossip.MaxQuery} characters."
+                $"Invalid query: expected the original search text, with at least one searchable word and at most {MatrixGossip.MaxQuery} characters."
             ),
             _ => null,
         };
 
-    /// <summary>Whether something can be learnt of an outcome: of a capability, by words.</summary>
+    /// <summary>
+    /// Returns whether an outcome can be learned from. The capability id must be valid, and the query must be within the length limit and contain a searchable
+    /// word.
+    /// </summary>
     public static bool CanLearn(string capability, string query) =>
         MatrixGossip.IsCapability(capability) && query.Length <= MatrixGossip.MaxQuery && MatrixTerms.Words(query).Any();
 }

@@ -14,17 +14,17 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>How the matrix is wired in.</summary>
+/// <summary>Extension methods that add the matrix to a peer.</summary>
 public static class MatrixExtensions
 {
     private const int MaxServed = 4;
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Matrix"/> and serves <c>matrix.sync</c>. Needs as services <see cref="PeerOptions"/>,
-    /// <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/> and <see cref="IRpc"/>, takes
-    /// <c>ITrust</c> and <c>TextEmbedder</c> if they are there, and needs <see cref="ActorKeys.Gossip"/> in the registry before it. Set
-    /// <see cref="MatrixGossip.Topic"/> on the mesh for <see cref="Topics.MatrixFeedback"/> and <see cref="Topics.MatrixModel"/>.
+    /// Registers <see cref="ActorKeys.Matrix"/> and serves <c>matrix.sync</c>. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>,
+    /// <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/> and <see cref="IRpc"/> services. <c>ITrust</c> and <c>TextEmbedder</c> are
+    /// optional. <see cref="ActorKeys.Gossip"/> must be registered first. Configure the mesh with <see cref="MatrixGossip.Topic"/> for
+    /// <see cref="Topics.MatrixFeedback"/> and <see cref="Topics.MatrixModel"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMatrix(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(

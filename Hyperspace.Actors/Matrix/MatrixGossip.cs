@@ -9,34 +9,34 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>What a message of the matrix holds: votes or a delta.</summary>
-/// <param name="Envelope">The envelope.</param>
-/// <param name="Votes">Votes of its author.</param>
-/// <param name="Delta">Sums of its author, by capability.</param>
+/// <summary>The content of a matrix gossip message: either votes or a delta.</summary>
+/// <param name="Envelope">The signed envelope.</param>
+/// <param name="Votes">The author's votes, or null if the message is a delta.</param>
+/// <param name="Delta">The author's outcome sums by capability, or null if the message contains votes.</param>
 internal sealed record GossipedOutcomes(SignedEnvelope Envelope, MatrixVotes? Votes, IReadOnlyList<(string Capability, OutcomeSums Sums)>? Delta);
 
-/// <summary>Seals, validates and reads gossiped votes and deltas. Pure.</summary>
+/// <summary>Signs, validates and parses gossiped votes and deltas.</summary>
 public static class MatrixGossip
 {
-    /// <summary>Largest envelope of votes or of a delta, in bytes.</summary>
+    /// <summary>The maximum size of a vote or delta envelope, in bytes.</summary>
     public const int MaxBytes = 64 * 1024;
 
-    /// <summary>Most votes of one envelope.</summary>
+    /// <summary>The maximum number of votes in one envelope.</summary>
     public const int MaxVotes = 64;
 
-    /// <summary>Longest query of a vote, in characters.</summary>
+    /// <summary>The maximum length of a vote's query, in characters.</summary>
     public const int MaxQuery = 2048;
 
-    // What one delta is filled up to; the largest sums and the envelope's own fields still fit above it.
+    // Deltas are filled up to this size, which leaves space for the largest sums and the envelope's own fields.
     private const int FullDelta = 40 * 1024;
 
     /// <summary>
-    /// Both topics: <see cref="Topics.MatrixFeedback"/> takes votes, <see cref="Topics.MatrixModel"/> deltas, each signed and within its
-    /// limits.
+    /// The record definition for both matrix topics. <see cref="Topics.MatrixFeedback"/> accepts votes and <see cref="Topics.MatrixModel"/> accepts deltas.
+    /// Each message must be signed and within the limits.
     /// </summary>
     internal static RecordTopic<GossipedOutcomes> Topic { get; } = new(Read);
 
-    /// <summary>Accepts what belongs on the topic and rejects everything else; pure.</summary>
+    /// <summary>Validates and parses a gossip message. Rejects any message that does not belong on the topic.</summary>
     internal static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out GossipedOutcomes? outcomes)
     {
         var envelope = data.Length <= MaxBytes ? SignedEnvelope.Open(data, now, out _) : null;
@@ -51,14 +51,14 @@ public static class MatrixGossip
         return outcomes is null ? Validation.Reject : Validation.Accept;
     }
 
-    /// <summary>True for <c>{peerId}/{name}</c> and <c>{peerId}/{type}/{name}</c>.</summary>
+    /// <summary>Returns whether an id has the form <c>{peerId}/{name}</c> or <c>{peerId}/{type}/{name}</c>.</summary>
     internal static bool IsCapability(string id) =>
         id.Length <= MatrixModel.MaxCapability
         && id.Split('/') is [var peer, .. { Length: 1 or 2 } rest]
         && rest.All(part => part.Length > 0)
         && PeerId.TryParse(peer, out _);
 
-    /// <summary>Seals one vote.</summary>
+    /// <summary>Wraps one vote in a signed envelope.</summary>
     internal static SignedEnvelope SealVote(PeerIdentity identity, string capability, string query, bool good, ulong ordinal, HybridTime time) =>
         SignedEnvelope.Seal(
             identity.Keys,
@@ -79,7 +79,7 @@ public static class MatrixGossip
             time
         );
 
-    /// <summary>Seals sums in as many envelopes as they need.</summary>
+    /// <summary>Wraps outcome sums in as many signed envelopes as needed.</summary>
     internal static IEnumerable<(SignedEnvelope Envelope, IReadOnlyList<MatrixSums> Sums)> SealDeltas(
         PeerIdentity identity,
         IEnumerable<MatrixSums> sums,
@@ -108,7 +108,9 @@ public static class MatrixGossip
             (SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.MatrixDelta, full.ToByteArray(), clock()), full.Sums);
     }
 
-    /// <summary>The votes of a verified envelope; null when it holds none, or one breaks a rule. Votes on the author's own capabilities break one.</summary>
+    /// <summary>
+    /// Parses the votes in a verified envelope. Returns null if there are no votes or any vote is invalid. A vote on the author's own capability is invalid.
+    /// </summary>
     internal static MatrixVotes? ReadVotes(SignedEnvelope envelope)
     {
         var author = envelope.Author.ToString();
@@ -126,11 +128,11 @@ public static class MatrixGossip
             : null;
     }
 
-    /// <summary>The sums of a verified envelope by capability; null when it holds none, or some break a rule.</summary>
+    /// <summary>Parses the outcome sums in a verified envelope. Returns null if there are no sums or any are invalid.</summary>
     internal static IReadOnlyList<(string Capability, OutcomeSums Sums)>? ReadDelta(SignedEnvelope envelope) =>
         envelope.Type == EnvelopeTypes.MatrixDelta ? SumsOf(envelope.Author.ToString(), envelope.Payload.Span) : null;
 
-    /// <summary>The same of an envelope that was verified before it was stored.</summary>
+    /// <summary>Parses the outcome sums in a stored envelope, which was verified before it was stored.</summary>
     internal static IReadOnlyList<(string Capability, OutcomeSums Sums)>? ReadStoredDelta(string author, byte[] envelope) =>
         Parse(Envelope.Parser, envelope) is { } stored ? SumsOf(author, stored.Payload.Span) : null;
 

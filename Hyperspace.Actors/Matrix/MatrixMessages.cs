@@ -2,29 +2,29 @@ using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Messages of other actors of this peer to <c>ActorKeys.Matrix</c>, besides <see cref="MatrixCommands"/>.</summary>
+/// <summary>The messages, other than <see cref="MatrixCommands"/>, that local actors send to <c>ActorKeys.Matrix</c>.</summary>
 internal static class MatrixMessages
 {
-    /// <summary>All that a peer offers now; replaces what it offered before. No answer.</summary>
-    /// <param name="PeerId">The peer.</param>
-    /// <param name="Capabilities">Its capabilities; others' are ignored.</param>
-    /// <param name="Expires">When they are removed unless they are renewed.</param>
+    /// <summary>Replaces the full set of capabilities that a peer offers. No reply is sent.</summary>
+    /// <param name="PeerId">The id of the offering peer.</param>
+    /// <param name="Capabilities">The peer's capabilities. Capabilities that belong to other peers are ignored.</param>
+    /// <param name="Expires">The time at which the capabilities are removed unless they are renewed.</param>
     public sealed record Offered(string PeerId, IReadOnlyList<Capability> Capabilities, DateTimeOffset Expires);
 
-    /// <summary>How well some capabilities fit a query. Answered with <see cref="Scores"/>.</summary>
+    /// <summary>Requests the scores of the capabilities that match a query. The reply is <see cref="Scores"/>.</summary>
     public sealed record Score(string Query);
 
-    /// <summary>The capabilities that any ranker found.</summary>
+    /// <summary>The scores of all capabilities that any ranker found, by capability id.</summary>
     public sealed record Scores(IReadOnlyDictionary<string, Match> ById);
 
     /// <summary>How well a capability matches a query.</summary>
-    /// <param name="Score">0 (exclusive) to 1: how it ranks among the others; the best hit may have nothing to do with the query.</param>
-    /// <param name="Proven">0 to 1: what speaks for it whatever its words are, as that it has served such queries.</param>
+    /// <param name="Score">The score relative to the other hits, above 0 and at most 1. Even the best hit may be irrelevant to the query.</param>
+    /// <param name="Proven">The evidence of relevance that does not depend on keywords, such as successes on similar queries, from 0 to 1.</param>
     public readonly record struct Match(double Score, double Proven);
 
-    /// <summary>Compares the models of two peers. Answered with <see cref="Digest"/>.</summary>
+    /// <summary>Requests a hash for comparing the models of two peers. The reply is <see cref="Digest"/>.</summary>
     public sealed record GetDigest;
 
-    /// <summary>A hash of all that peers share of the model.</summary>
+    /// <summary>A hash of the part of the model that is shared between peers.</summary>
     public sealed record Digest(byte[] Sha256);
 }

@@ -7,16 +7,16 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>What the matrix needs of the peer around it.</summary>
-/// <param name="DataDirectory">Where its file lies.</param>
-/// <param name="Identity">Who signs.</param>
-/// <param name="Clock">For envelopes.</param>
-/// <param name="Time">For timers.</param>
-/// <param name="Rpc">For <c>matrix.sync</c>.</param>
-/// <param name="Network">Who is connected.</param>
-/// <param name="Random">Chooses neighbours.</param>
-/// <param name="Trust">What authors weigh; null: all the same.</param>
-/// <param name="Embedder">The model that embeds queries and capabilities; null: there is none.</param>
+/// <summary>The peer services that the matrix depends on.</summary>
+/// <param name="DataDirectory">The directory that contains the matrix database.</param>
+/// <param name="Identity">The identity that signs votes and deltas.</param>
+/// <param name="Clock">The clock for envelope timestamps.</param>
+/// <param name="Time">The time source for timers.</param>
+/// <param name="Rpc">The RPC service for <c>matrix.sync</c>.</param>
+/// <param name="Network">The switch, which provides the connected peers.</param>
+/// <param name="Random">The random source for choosing neighbors.</param>
+/// <param name="Trust">The source of author weights, or null to weight all authors equally.</param>
+/// <param name="Embedder">The model that embeds queries and capabilities, or null if no model is configured.</param>
 internal sealed record MatrixServices(
     string DataDirectory,
     PeerIdentity Identity,
@@ -29,6 +29,6 @@ internal sealed record MatrixServices(
     TextEmbedder? Embedder
 )
 {
-    /// <summary>Of <see cref="MatrixStore.Shared"/>; null: the file is all there is.</summary>
+    /// <summary>Creates the writer that mirrors <see cref="MatrixStore.Shared"/> to the peer's database, or null if only the local file is used.</summary>
     public Func<RowWriter>? Share { get; init; }
 }

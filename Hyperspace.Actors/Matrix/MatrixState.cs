@@ -9,13 +9,12 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// All that the matrix knows, with its file behind it: what is changed here is in the file after the next
-/// <see cref="MatrixStore.Commit"/>, and a new object on the same file goes on from there. No actor, no network, no clock.
-/// For one thread at a time.
+/// The complete state of the matrix, backed by its store. Changes reach the file with the next <see cref="MatrixStore.Commit"/>, and a new instance on the same
+/// file resumes from there. This type does not depend on actors, the network or a clock, and is not thread-safe.
 /// </summary>
 internal sealed class MatrixState : IDisposable
 {
-    // From this weight on an author's votes help to choose the mixture.
+    // The minimum weight that an author needs for its votes to influence the choice of mixture.
     private const double MinWeightToValidate = 0.5;
 
     private readonly string _self;
@@ -30,11 +29,11 @@ internal sealed class MatrixState : IDisposable
     private long _weighed = -1;
     private int _weighedAuthors;
 
-    /// <summary>Reads what the store holds.</summary>
-    /// <param name="store">The file.</param>
-    /// <param name="self">This peer.</param>
-    /// <param name="trust">What the others weigh; null: all the same.</param>
-    /// <param name="most">Most that the sums and envelopes weigh, see <see cref="MatrixEviction"/>.</param>
+    /// <summary>Loads the state from a store.</summary>
+    /// <param name="store">The backing store.</param>
+    /// <param name="self">The id of this peer.</param>
+    /// <param name="trust">The source of author weights, or null to weight all authors equally.</param>
+    /// <param name="most">The maximum total size of the sums and envelopes, in the units of <see cref="MatrixEviction"/>.</param>
     public MatrixState(MatrixStore store, string self, ITrust? trust, long most = MatrixEviction.MaxSize)
     {
         (Store, _self, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.WeightOf);
@@ -52,45 +51,45 @@ internal sealed class MatrixState : IDisposable
         Fusion = Fusion.Of([.. Fusion.Mixtures.Select((_, i) => counters.GetValueOrDefault($"credit-{i}", -1))], (int)counters.GetValueOrDefault("trials", -1));
     }
 
-    /// <summary>The file.</summary>
+    /// <summary>The backing store.</summary>
     public MatrixStore Store { get; }
 
-    /// <summary>Every author's sums.</summary>
+    /// <summary>The outcome sums of every author.</summary>
     public MatrixModel Model => _model;
 
-    /// <summary>What may be handed on.</summary>
+    /// <summary>The index of signed envelopes that can be forwarded to other peers.</summary>
     public MatrixProofs Proofs { get; }
 
-    /// <summary>What need not be asked for.</summary>
+    /// <summary>The keys of rejected envelopes, which do not need to be requested again.</summary>
     public RejectedKeys Rejected { get; } = new();
 
-    /// <summary>The capabilities.</summary>
+    /// <summary>The search index of known capabilities.</summary>
     public CapabilityIndex Index { get; }
 
     /// <summary>This peer's latest outcomes.</summary>
     public OwnOutcomes OwnOutcomes { get; private set; }
 
-    /// <summary>Which mixture has proved best.</summary>
+    /// <summary>The accuracy statistics that select the best ranker mixture.</summary>
     public Fusion Fusion { get; private set; }
 
-    /// <summary>Capabilities with outcomes of this peer that are not published yet.</summary>
+    /// <summary>The capabilities that have unpublished local outcomes.</summary>
     public IEnumerable<string> Unpublished => _model.Of(_self).Where(s => s.Value.Outcomes > Proofs.OutcomesOf(_self, s.Key)).Select(s => s.Key);
 
-    /// <summary>The capabilities that fit, best first.</summary>
+    /// <summary>Returns the capabilities that match a query, best first.</summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded)
     {
         UpdateWeights();
         return _ranker.Search(query, types, limit, Fusion.Best(embedded.Count > 0), embedded);
     }
 
-    /// <summary>The scores of all capabilities that any ranker found.</summary>
+    /// <summary>Returns the scores of all capabilities that any ranker found for a query.</summary>
     public IReadOnlyDictionary<string, MatrixMessages.Match> Score(string query, IReadOnlyList<Scored> embedded)
     {
         UpdateWeights();
         return _ranker.Scores(query, Fusion.Best(embedded.Count > 0), embedded);
     }
 
-    /// <summary>Learns an outcome of this peer's own. Returns how many it has had of the capability; 0 when it can't be counted.</summary>
+    /// <summary>Records a local outcome. Returns the number of local outcomes for the capability, or 0 if the outcome could not be recorded.</summary>
     public ulong Learn(string capability, string query, bool good, IReadOnlyList<Scored> embedded)
     {
         Validate([(capability, good)], query, embedded);
@@ -98,21 +97,23 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Learns the outcomes of a run of this peer's own, which are all of one query: whatever came of a capability in it, that is one trial of the
-    /// mixtures, made before anything of the run is learnt. Returns the capabilities of which something could be counted.
+    /// Records the outcomes of a local run, which all share one query. Each capability in the run counts as one trial of the mixtures, evaluated before any
+    /// outcome is recorded. Returns the capabilities for which an outcome was recorded.
     /// </summary>
     public IReadOnlyCollection<string> Learn(IReadOnlyList<CapabilityOutcome> outcomes, string query, IReadOnlyList<Scored> embedded)
     {
-        // What served in the end was the right choice, whatever it took.
+        // A capability that eventually succeeded was the right choice, regardless of earlier failures.
         Validate([.. outcomes.GroupBy(o => o.Id, StringComparer.Ordinal).Select(g => (g.Key, g.Any(o => o.Ok)))], query, embedded);
         var terms = TermsOf(query);
         return outcomes.Where(o => Count(o.Id, terms, o.Ok) > 0).Select(o => o.Id).ToHashSet(StringComparer.Ordinal);
     }
 
-    /// <summary>Takes another's vote in. The author's next delta proves it.</summary>
-    /// <param name="author">Who voted.</param>
-    /// <param name="vote">What.</param>
-    /// <param name="mayValidate">Whether it may help to choose the mixture, which costs a search. Asked only when it could.</param>
+    /// <summary>Applies another author's vote. The author's next delta provides the proof.</summary>
+    /// <param name="author">The author of the vote.</param>
+    /// <param name="vote">The vote to apply.</param>
+    /// <param name="mayValidate">
+    /// Returns whether the vote may be used to choose the mixture, which costs one search. Called only if the vote is otherwise eligible.
+    /// </param>
     public VoteResult ApplyVote(string author, MatrixVote vote, Func<bool> mayValidate)
     {
         if (_model.OutcomesOf(author) == 0 && (vote.Ordinal > 1 || !_eviction.Admits(author, 1)))
@@ -136,7 +137,7 @@ internal sealed class MatrixState : IDisposable
         return fate;
     }
 
-    /// <summary>Takes a verified delta in, also one of this peer's own that it had lost. Returns whether something of it was new.</summary>
+    /// <summary>Merges a verified delta, which may be one that this peer published and later lost. Returns whether the delta contained new data.</summary>
     public bool Merge(SignedEnvelope envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
     {
         var (author, key) = (envelope.Author.ToString(), MatrixProofs.KeyOf(envelope));
@@ -173,9 +174,9 @@ internal sealed class MatrixState : IDisposable
         return news;
     }
 
-    /// <summary>Envelopes that others want, as many as fit; the file is read only for those that it has.</summary>
-    /// <param name="wanted">Their keys.</param>
-    /// <param name="most">Bytes from which on no further one is added.</param>
+    /// <summary>Returns the requested envelopes, up to a size limit. The store is read only for keys that it contains.</summary>
+    /// <param name="wanted">The keys of the requested envelopes.</param>
+    /// <param name="most">The number of bytes after which no further envelope is added.</param>
     public IEnumerable<byte[]> EnvelopesOf(IEnumerable<ulong> wanted, int most)
     {
         foreach (var key in wanted.Where(Proofs.Contains))
@@ -193,7 +194,7 @@ internal sealed class MatrixState : IDisposable
         }
     }
 
-    /// <summary>Takes all that a peer offers. Returns for how many of its capabilities there was no room.</summary>
+    /// <summary>Replaces the capabilities that a peer offers. Returns the number that were rejected because the index is full.</summary>
     public int ReplaceOffered(MatrixMessages.Offered offered)
     {
         var fitting = offered.Capabilities.Where(c => c.PeerId == offered.PeerId && MatrixModel.IsOwn(offered.PeerId, c.Id)).ToList();
@@ -205,7 +206,7 @@ internal sealed class MatrixState : IDisposable
         return fitting.Count(capability => !Index.Put(capability, offered.Expires.ToUnixTimeMilliseconds()));
     }
 
-    /// <summary>How far others' outcomes predicted the own outcomes since the last call. Not kept over a restart.</summary>
+    /// <summary>Returns and resets the tally of how well other authors predicted the local outcomes since the last call. The tally is not persisted.</summary>
     public IReadOnlyList<Replay> TakePredictions()
     {
         IReadOnlyList<Replay> news = [.. _predictions.Select(f => new Replay(f.Key, f.Value.For, f.Value.Against))];
@@ -213,17 +214,17 @@ internal sealed class MatrixState : IDisposable
         return news;
     }
 
-    /// <summary>How the others' experience agrees with this peer's own outcomes.</summary>
+    /// <summary>Returns how well each other author's outcomes agree with the local outcomes.</summary>
     public IReadOnlyList<Replay> Replay() => OwnOutcomes.Count == 0 ? [] : OwnOutcomes.Replay(_model, _self, _outcomes.Rarity);
 
-    /// <summary>The same for what each author published recently.</summary>
+    /// <summary>Returns how well each other author's recently published outcomes agree with the local outcomes.</summary>
     public IReadOnlyList<Replay> ReplayRecent()
     {
         _recent.Update(_model);
         return OwnOutcomes.Count == 0 ? [] : OwnOutcomes.Replay(_model, _self, _outcomes.Rarity, _recent.Before);
     }
 
-    /// <summary>The others' experience, to be compared with each other's.</summary>
+    /// <summary>Returns the other authors' outcomes in a form for comparing the authors with each other.</summary>
     public IReadOnlyList<AuthorOpinions> Opinions()
     {
         var authors = _model.Others.Order(StringComparer.Ordinal).ToList();
@@ -232,7 +233,7 @@ internal sealed class MatrixState : IDisposable
 
     public void Dispose() => Store.Dispose();
 
-    // The key is only ever compared within this process.
+    // A per-process hash is safe here, because the key is compared only within this process.
     private static IEnumerable<KeyValuePair<ulong, int>> OpinionsOf(string capability, OutcomeSums sums)
     {
         var high = (ulong)(uint)capability.GetHashCode(StringComparison.Ordinal) << 32;
@@ -244,7 +245,7 @@ internal sealed class MatrixState : IDisposable
 
     private static uint[] TermsOf(string query) => MatrixTerms.Of(CapabilityIndex.Spaced(query));
 
-    // Evaluated before the outcome is learnt and published: an author that predicted it cannot have copied it.
+    // Evaluated before the outcome is recorded and published, so an author that predicted it cannot have copied it.
     private void RecordPredictions(OwnOutcome outcome)
     {
         if (!OwnOutcomes.IsInformative(outcome))
@@ -276,7 +277,7 @@ internal sealed class MatrixState : IDisposable
         }
     }
 
-    // Asked before it is learnt, else every mixture would know the answer.
+    // Must run before the outcome is recorded. Otherwise every mixture would be evaluated on data that already contains the outcome.
     private void Validate(IReadOnlyList<(string Capability, bool Good)> outcomes, string query, IReadOnlyList<Scored> embedded)
     {
         var known = outcomes.Where(o => Index.Contains(o.Capability)).ToList();

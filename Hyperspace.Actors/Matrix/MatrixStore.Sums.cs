@@ -4,10 +4,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>The authors' sums, what proves them, and the envelopes.</summary>
+/// <summary>Stores the authors' outcome sums, their proofs and the signed envelopes.</summary>
 internal sealed partial class MatrixStore
 {
-    /// <summary>Writes one author's sums of a capability; empty ones are removed.</summary>
+    /// <summary>Writes one author's sums for a capability. Empty sums are deleted.</summary>
     public void PutSums(string author, string capability, OutcomeSums sums)
     {
         if (sums.Outcomes == 0)
@@ -25,7 +25,7 @@ internal sealed partial class MatrixStore
         }
     }
 
-    /// <summary>Everything that is known of all authors, into a model, and what proves it. What belongs to nothing is removed.</summary>
+    /// <summary>Loads the sums of all authors into a model and returns their proofs. Orphaned proofs and envelopes are deleted.</summary>
     public MatrixProofs LoadSums(MatrixModel model)
     {
         Write(
@@ -66,7 +66,7 @@ internal sealed partial class MatrixStore
 
         return proofs;
 
-        // Where votes are ahead of the last delta, only its envelope shows what is proven.
+        // If votes are ahead of the last delta, the proven sums are available only from that delta's envelope.
         OutcomeSums Proven(string author, ulong key, string capability)
         {
             if (opened != key)
@@ -78,7 +78,7 @@ internal sealed partial class MatrixStore
         }
     }
 
-    /// <summary>Writes that an envelope proves sums.</summary>
+    /// <summary>Records that an envelope proves an author's sums for a capability.</summary>
     public void PutProof(string author, string capability, ulong outcomes, ulong key) =>
         Write(
             "INSERT OR REPLACE INTO proofs VALUES ($author, $capability, $outcomes, $key)",
@@ -88,11 +88,11 @@ internal sealed partial class MatrixStore
             ("$key", unchecked((long)key))
         );
 
-    /// <summary>Forgets what proves sums.</summary>
+    /// <summary>Deletes the proof of an author's sums for a capability.</summary>
     public void RemoveProof(string author, string capability) =>
         Write("DELETE FROM proofs WHERE author = $author AND capability = $capability", ("$author", author), ("$capability", capability));
 
-    /// <summary>Keeps an envelope.</summary>
+    /// <summary>Stores an envelope.</summary>
     public void PutEnvelope(ulong key, string author, ReadOnlyMemory<byte> bytes) =>
         Write(
             "INSERT OR IGNORE INTO envelopes VALUES ($key, $author, $bytes)",
@@ -101,10 +101,10 @@ internal sealed partial class MatrixStore
             ("$bytes", bytes.ToArray())
         );
 
-    /// <summary>Forgets an envelope.</summary>
+    /// <summary>Deletes an envelope.</summary>
     public void RemoveEnvelope(ulong key) => Write("DELETE FROM envelopes WHERE key = $key", ("$key", unchecked((long)key)));
 
-    /// <summary>An envelope's bytes; null when it is not kept.</summary>
+    /// <summary>Returns an envelope's bytes, or null if the envelope is not stored.</summary>
     public byte[]? Envelope(ulong key)
     {
         using var reader = Read("SELECT bytes FROM envelopes WHERE key = $key", ("$key", unchecked((long)key)));

@@ -9,25 +9,24 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// The file of the matrix: the capabilities that are known with their full-text index, every author's sums, this peer's own
-/// outcomes. Everything is written inside the transaction that <see cref="Commit"/> ends: many changes, one commit. It survives any
-/// crash of the process. For one thread at a time.
+/// The matrix's SQLite store. The store contains the known capabilities with their full-text index, every author's outcome sums, and the local outcomes. All
+/// writes join one transaction, which <see cref="Commit"/> ends. Committed data survives a process crash. This type is not thread-safe.
 /// </summary>
 internal sealed partial class MatrixStore : IDisposable
 {
-    /// <summary>Its name in the data directory.</summary>
+    /// <summary>The name of the database file in the data directory.</summary>
     public const string FileName = "matrix.db";
 
-    // Runs are repeated only after a crash; fewer than this many happen in between.
+    // A run is reported again only after a crash, and fewer than this many runs occur in between.
     private const int MaxRuns = 4096;
 
-    /// <summary>The latest form of the file; this build reads the earlier ones, too.</summary>
+    /// <summary>The current schema version of the file.</summary>
     public const int Version = 1;
 
-    // Came later; a program that does not know it leaves it alone.
+    // Added after schema version 1. Older builds ignore this table.
     private const string Additions = "CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE)";
 
-    // The full text is stored as normalised words and without its content: it is only searched, never shown.
+    // The full-text index is contentless and holds normalized words, because it is only searched and never displayed.
     private const string Schema = """
         CREATE TABLE capabilities (
           number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, type TEXT NOT NULL, name TEXT NOT NULL, description TEXT NOT NULL, tags TEXT NOT NULL,
@@ -52,19 +51,21 @@ internal sealed partial class MatrixStore : IDisposable
 
     private MatrixStore(SqliteConnection connection) => _connection = connection;
 
-    /// <summary>What of it is in the database, where a peer has one: all but the full-text index.</summary>
+    /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables except the full-text index are mirrored.</summary>
     public static SharedStore Shared { get; } =
         new(FileName, OpenReplica, ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs"])
         {
             KeepIndexes = CapabilityIndex.KeepWords,
         };
 
-    /// <summary>True while there are changes that are not committed.</summary>
+    /// <summary>Whether there are uncommitted changes.</summary>
     public bool IsDirty => _transaction is not null;
 
-    /// <summary>Opens the file of a data directory, or makes it; a damaged one, or one of another version, is put aside.</summary>
-    /// <param name="directory">The data directory; null: everything is in memory and gone with this object.</param>
-    /// <param name="replaced">Why a file was put aside; null: none was.</param>
+    /// <summary>
+    /// Opens or creates the store in a data directory. A file that is corrupt or has another schema version is renamed and replaced with an empty store.
+    /// </summary>
+    /// <param name="directory">The data directory, or null for an in-memory store that is discarded with this object.</param>
+    /// <param name="replaced">The reason why the existing file was renamed, or null if it was not renamed.</param>
     public static MatrixStore Open(string? directory, out string? replaced)
     {
         replaced = null;
@@ -81,7 +82,7 @@ internal sealed partial class MatrixStore : IDisposable
         }
         catch (SqliteException e) when (SqliteFile.IsDamage(e))
         {
-            replaced = $"it is damaged ({e.Message})";
+            replaced = $"the file is corrupt ({e.Message})";
         }
         catch (NotSupportedException e)
         {
@@ -92,9 +93,9 @@ internal sealed partial class MatrixStore : IDisposable
         return Connect(path);
     }
 
-    /// <summary>Before all else: takes the rows from the peer's database, and keeps them there from now on.</summary>
-    /// <param name="share">Of <see cref="Shared"/>; null: the file is all there is.</param>
-    /// <exception cref="DatabaseException">The database is away.</exception>
+    /// <summary>Loads the rows from the peer's database and mirrors all later changes to it. Call this method before any other.</summary>
+    /// <param name="share">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
+    /// <exception cref="DatabaseException">The database is unavailable.</exception>
     public void Share(Func<RowWriter>? share)
     {
         _shared = share?.Invoke();
@@ -104,8 +105,8 @@ internal sealed partial class MatrixStore : IDisposable
     /// <inheritdoc cref="RowWriter.SaveAsync"/>
     public Task SaveAsync() => _shared?.SaveAsync() ?? Task.CompletedTask;
 
-    /// <summary>Ends the transaction of what was changed since the last call.</summary>
-    /// <exception cref="SqliteException">It could not be written, as on a full disk; nothing of it is.</exception>
+    /// <summary>Commits all changes made since the last commit.</summary>
+    /// <exception cref="SqliteException">The commit failed, for example because the disk is full. No changes were written.</exception>
     public void Commit()
     {
         var transaction = _transaction;
@@ -116,7 +117,7 @@ internal sealed partial class MatrixStore : IDisposable
         }
     }
 
-    /// <summary>Adds one of this peer's own outcomes; the ones before the last <see cref="OwnOutcomes.Capacity"/> go.</summary>
+    /// <summary>Adds a local outcome. Only the latest <see cref="OwnOutcomes.Capacity"/> outcomes are retained.</summary>
     public void PutOutcome(OwnOutcome outcome)
     {
         Write(
@@ -128,7 +129,7 @@ internal sealed partial class MatrixStore : IDisposable
         Write("DELETE FROM outcomes WHERE number <= (SELECT max(number) FROM outcomes) - $most", ("$most", OwnOutcomes.Capacity));
     }
 
-    /// <summary>Remembers that a run of this peer's own was learnt of; false when it was before.</summary>
+    /// <summary>Marks a local run as learned from. Returns false if the run was already marked.</summary>
     public bool PutRun(string id)
     {
         if (Write("INSERT OR IGNORE INTO runs (id) VALUES ($id)", ("$id", id)) == 0)
@@ -140,7 +141,7 @@ internal sealed partial class MatrixStore : IDisposable
         return true;
     }
 
-    /// <summary>This peer's own outcomes.</summary>
+    /// <summary>Loads the local outcomes.</summary>
     public OwnOutcomes LoadOutcomes()
     {
         var own = new OwnOutcomes();
@@ -153,10 +154,10 @@ internal sealed partial class MatrixStore : IDisposable
         return own;
     }
 
-    /// <summary>Writes a number under a name.</summary>
+    /// <summary>Writes a named counter.</summary>
     public void PutCounter(string name, long value) => Write("INSERT OR REPLACE INTO counters VALUES ($name, $value)", ("$name", name), ("$value", value));
 
-    /// <summary>The numbers by their names.</summary>
+    /// <summary>Loads all counters, keyed by name.</summary>
     public IReadOnlyDictionary<string, long> LoadCounters()
     {
         var counters = new Dictionary<string, long>(StringComparer.Ordinal);
@@ -169,14 +170,14 @@ internal sealed partial class MatrixStore : IDisposable
         return counters;
     }
 
-    /// <summary>Changes something, in the open transaction. Returns how many rows it changed.</summary>
+    /// <summary>Executes a statement in the current transaction, starting a transaction if needed. Returns the number of changed rows.</summary>
     public int Write(string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {
         _transaction ??= _connection.BeginTransaction();
         return Prepared(sql, parameters).ExecuteNonQuery();
     }
 
-    /// <summary>Reads, what was just changed too. Close the reader before the next use of the same statement.</summary>
+    /// <summary>Executes a query, which also sees uncommitted changes. Close the reader before running the same statement again.</summary>
     public SqliteDataReader Read(string sql, params ReadOnlySpan<(string Name, object Value)> parameters) => Prepared(sql, parameters).ExecuteReader();
 
     public void Dispose()
@@ -210,7 +211,7 @@ internal sealed partial class MatrixStore : IDisposable
         return command;
     }
 
-    /// <summary>Without putting it aside: whoever keeps replicas does, and says so.</summary>
+    /// <summary>Opens the file without renaming it on failure. The code that manages store mirrors renames the file and reports it.</summary>
     private static SqliteConnection OpenReplica(string path)
     {
         try
@@ -219,7 +220,7 @@ internal sealed partial class MatrixStore : IDisposable
         }
         catch (NotSupportedException e)
         {
-            throw new InvalidDataException($"{path} cannot be used, as {e.Message}; move it away.", e);
+            throw new InvalidDataException($"Cannot use {path} because {e.Message}. Move the file out of the data directory.", e);
         }
     }
 
@@ -236,7 +237,7 @@ internal sealed partial class MatrixStore : IDisposable
             }
             else if (version != Version)
             {
-                throw new NotSupportedException($"it is of version {version}, not {Version}");
+                throw new NotSupportedException($"the file has schema version {version} instead of {Version}");
             }
 
             connection.Execute(Additions);

@@ -1,28 +1,28 @@
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>A vnode whose holders are to get what they lack of this peer's records.</summary>
-/// <param name="Vnode">The vnode.</param>
-/// <param name="Holders">Who holds it.</param>
-/// <param name="Failures">Failures before it.</param>
+/// <summary>An attempt to send a vnode's replicas the local records that they are missing.</summary>
+/// <param name="Vnode">The vnode to repair.</param>
+/// <param name="Holders">The vnode's replica peers when the attempt began.</param>
+/// <param name="Failures">The vnode's failure count when the attempt began.</param>
 internal sealed record CopyAttempt(int Vnode, string Holders, int Failures);
 
 /// <summary>
-/// Which vnodes have all copies of this peer's records, and which are due: after a failure, and when others hold them. One at a time; a holder that is down
-/// or full keeps only its own vnodes waiting. For one thread at a time; no I/O.
+/// Tracks which vnodes have this peer's records fully replicated and which need repair. A vnode needs repair after a failure or when its replica peers change.
+/// Repairs run one at a time, and a replica that is down or full delays only its own vnodes. This type is not thread-safe and does no I/O.
 /// </summary>
-/// <param name="retry">How long a vnode waits after a failure.</param>
+/// <param name="retry">The delay before a vnode is retried after a failure.</param>
 internal sealed class CopyProgress(TimeSpan retry)
 {
-    // Who held a vnode when all of them had all of this peer's records.
+    // The replica peers of each vnode at the time when all of them had all local records.
     private readonly Dictionary<int, string> _complete = [];
     private readonly Dictionary<int, (int Failures, DateTimeOffset Retry)> _incomplete = [];
     private bool _isRunning;
 
-    /// <summary>New records were brought to the holders of a vnode.</summary>
-    /// <param name="vnode">The vnode.</param>
-    /// <param name="holders">Who holds it.</param>
-    /// <param name="isComplete">Whether all of them have the new records.</param>
-    /// <param name="areAll">Whether there are no others on that vnode.</param>
+    /// <summary>Records the result of replicating new records to a vnode's replicas.</summary>
+    /// <param name="vnode">The vnode of the records.</param>
+    /// <param name="holders">The vnode's current replica peers.</param>
+    /// <param name="isComplete">Whether every replica stored the new records.</param>
+    /// <param name="areAll">Whether the new records are this peer's only records on the vnode.</param>
     public void Stored(int vnode, string holders, bool isComplete, bool areAll)
     {
         if (!isComplete)
@@ -36,10 +36,10 @@ internal sealed class CopyProgress(TimeSpan retry)
         }
     }
 
-    /// <summary>Begins the next attempt; null while one runs, and when none is due.</summary>
-    /// <param name="vnodes">The vnodes of this peer's records.</param>
-    /// <param name="holdersOf">Who holds one now.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Begins the next repair. Returns null if a repair is already running or no repair is due.</summary>
+    /// <param name="vnodes">The vnodes that contain this peer's records.</param>
+    /// <param name="holdersOf">Returns the current replica peers of a vnode.</param>
+    /// <param name="now">The current time.</param>
     public CopyAttempt? Begin(IEnumerable<int> vnodes, Func<int, string> holdersOf, DateTimeOffset now)
     {
         if (_isRunning)
@@ -60,7 +60,7 @@ internal sealed class CopyProgress(TimeSpan retry)
         return null;
     }
 
-    /// <summary>An attempt is over.</summary>
+    /// <summary>Records the result of a repair attempt.</summary>
     public void End(CopyAttempt attempt, bool isComplete, DateTimeOffset now)
     {
         _isRunning = false;
@@ -71,7 +71,7 @@ internal sealed class CopyProgress(TimeSpan retry)
         }
         else if (failures == attempt.Failures)
         {
-            // No other record has failed meanwhile.
+            // No other replication to this vnode failed during the attempt.
             _complete[attempt.Vnode] = attempt.Holders;
             _incomplete.Remove(attempt.Vnode);
         }

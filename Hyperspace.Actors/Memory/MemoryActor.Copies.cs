@@ -3,7 +3,7 @@ using Hyperspace.Actors.Memory.Records;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Has the holders of this peer's notes get what they lack: after a failure, and when others hold a vnode.</summary>
+/// <summary>Repairs the replicas of this peer's notes after a replication failure or a change in a vnode's replica peers.</summary>
 internal sealed partial class MemoryActor
 {
     private const int RetryIntervals = 3;

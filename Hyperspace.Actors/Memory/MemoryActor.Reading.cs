@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Finds notes and reads them.</summary>
+/// <summary>Searches, lists and reads notes.</summary>
 internal sealed partial class MemoryActor
 {
     private static readonly Dictionary<string, ItemRecord> NoRecords = [];
@@ -36,21 +36,21 @@ internal sealed partial class MemoryActor
 
     private void OnRecallFailed(RecallFailed failed)
     {
-        _log.Warning(failed.Cause, "A question to the network failed");
-        Sender.Tell(new Refusal(ErrorCodes.Internal, "The network could not be asked; the peer's log says why. The scope \"mine\" needs no network."));
+        _log.Warning(failed.Cause, "Network memory search failed");
+        Sender.Tell(new Refusal(ErrorCodes.Internal, "The network search failed. See the peer's log for the cause, or use the scope \"mine\", which does not need the network."));
     }
 
     private void OnRecall(MemoryCommands.Recall recall)
     {
         if (string.IsNullOrWhiteSpace(recall.Query))
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "query is empty; say in words what is looked for, or read the newest notes with memory.list."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "query is empty. Describe the notes to find, or call memory.list for the newest notes."));
             return;
         }
 
         if (recall.Scope == MemoryScopes.Session && string.IsNullOrEmpty(recall.SessionId))
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "The scope \"session\" needs a sessionId."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "The scope \"session\" requires a sessionId."));
             return;
         }
 
@@ -62,7 +62,7 @@ internal sealed partial class MemoryActor
             recall.Scope == MemoryScopes.Network || _reader is { ReadsPrivate: true } ? _reader : null
         );
 
-        // Some may turn out to be no notes when they are read.
+        // Request extra candidates, because some may prove invalid when they are read.
         var limit = 2 * question.Candidates;
         if (recall.Scope != MemoryScopes.Network)
         {
@@ -90,7 +90,7 @@ internal sealed partial class MemoryActor
 
         if (notes.Count < NoteReader.Candidates)
         {
-            // The newest others may say it in other words.
+            // Fill up with the newest notes, which may match in meaning without sharing any keywords.
             var found = notes.Select(note => note.Id).ToHashSet(StringComparer.Ordinal);
             notes.AddRange(
                 _notes
@@ -129,7 +129,7 @@ internal sealed partial class MemoryActor
     {
         if (NoteId.Read(get.Id) is not var (vnode, id))
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "id is no id of a note; memory.store, memory.recall and memory.list give them."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a note id returned by memory.store, memory.recall or memory.list."));
             return;
         }
 
@@ -165,11 +165,12 @@ internal sealed partial class MemoryActor
                 ? note
                 : new Refusal(
                     ErrorCodes.NotFound,
-                    "No peer that can be reached has a shared note with that id. It may be forgotten, expired, or another peer's private one."
+                    "No reachable peer has a shared note with this id. "
+                        + "The note may have been forgotten, may have expired, or may be another peer's private note."
                 )
         );
 
-    /// <summary>A note of this peer; null when it has none with that id.</summary>
+    /// <summary>Reads one of this peer's notes. Returns null if there is no note with the id.</summary>
     private MemoryNote? ReadOwn(string id)
     {
         if (_notes.Find(id) is not var (info, isShared, replacedBy) || _services.Store.Find(null, [id]) is not [var envelope])
@@ -182,7 +183,10 @@ internal sealed partial class MemoryActor
         return content is null || item.IsExpired(_services.Time.GetUtcNow()) ? null : Note(item, content, isShared, replacedBy);
     }
 
-    /// <summary>A shared note of somebody; null when it is private, expired, or forgotten by this peer: a holder may not know that yet.</summary>
+    /// <summary>
+    /// Reads a shared note from any author. Returns null if the note is private, has expired, or was forgotten by this peer. The last check is needed because a
+    /// replica may not have received the deletion yet.
+    /// </summary>
     private MemoryNote? ReadShared(ItemRecord item, string? replacedBy) =>
         item.Item.Open is { } content && !item.IsExpired(_services.Time.GetUtcNow()) && !_notes.HasForgotten(item)
             ? Note(item, content, isShared: true, replacedBy)
@@ -204,15 +208,15 @@ internal sealed partial class MemoryActor
 
     private static string IdOf(NoteInfo note) => NoteId.Of(note.Scope.Vnode, note.Id);
 
-    /// <summary>A question that is being answered.</summary>
-    /// <param name="Query">As it was asked.</param>
-    /// <param name="Terms">Its words.</param>
-    /// <param name="Filter">Which notes are wanted.</param>
-    /// <param name="Limit">How many.</param>
-    /// <param name="Reader">Orders them by what they say; null: their words do.</param>
+    /// <summary>A recall query in progress.</summary>
+    /// <param name="Query">The original query text.</param>
+    /// <param name="Terms">The query's terms.</param>
+    /// <param name="Filter">The filter that notes must match.</param>
+    /// <param name="Limit">The maximum number of notes to return.</param>
+    /// <param name="Reader">The semantic reranker, or null to rank by keywords only.</param>
     private sealed record Question(string Query, IReadOnlyList<uint> Terms, NoteFilter Filter, int Limit, NoteReader? Reader)
     {
-        /// <summary>Notes to find by words: a model chooses from more than are wanted.</summary>
+        /// <summary>The number of notes to retrieve by keyword. A reranker needs more candidates than it returns.</summary>
         public int Candidates => Reader is null ? Limit : Math.Max(Limit, NoteReader.Candidates);
     }
 

@@ -13,8 +13,8 @@ using Hyperspace.Contracts.Memory;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// This peer's own notes: keeps every one of them on its own disk, has others hold copies, and finds them again, or those that all peers share. Commands
-/// wait until the notes are read from the disk.
+/// Manages this peer's own notes. The actor stores every note on the local disk, replicates it to other peers, and searches either the local notes or the notes
+/// shared by all peers. Commands are stashed until the notes have been loaded from disk.
 /// </summary>
 internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
 {
@@ -29,15 +29,15 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private readonly NoteReader? _reader;
     private OwnNotes _notes = null!;
 
-    /// <param name="services">What it needs.</param>
-    /// <param name="holder">The vnodes that this peer holds.</param>
+    /// <param name="services">The shared memory services.</param>
+    /// <param name="holder">The actor that hosts this peer's vnode replicas.</param>
     public MemoryActor(MemoryServices services, IActorRef holder)
     {
         (_services, _holder, _self, _calls) = (services, holder, Self, new HolderCalls(services.Rpc));
         (_replicator, _network) = (new RecordReplicator(services, _calls), new NetworkRecall(services, _calls));
         _progress = new CopyProgress(RetryIntervals * services.Options.AnnounceInterval);
         _reader = services.Embedder is { } model
-            ? new NoteReader(model, services.Time, reason => _log.Info("Notes were ordered by their words alone, since the model gave no vector: {0}", reason))
+            ? new NoteReader(model, services.Time, reason => _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason))
             : null;
         Receive<OwnNotes>(notes =>
         {
@@ -46,13 +46,13 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             Stash.UnstashAll();
             ScheduleCompletion();
         });
-        Receive<WriteFailed>(failed => Restart(failed, "The memory's file could not be read."));
+        Receive<WriteFailed>(failed => Restart(failed, "Failed to read the memory database file."));
         ReceiveAny(_ => Stash.Stash());
     }
 
-    /// <summary>The refusal while the file cannot be written.</summary>
+    /// <summary>The refusal that is returned while the memory database file cannot be written.</summary>
     public static Refusal Unwritten { get; } =
-        new(ErrorCodes.JournalFailed, "The memory's file can't be used, and nothing was done. See that the disk has room; the log says why.");
+        new(ErrorCodes.JournalFailed, "The memory database file is unavailable, and nothing was done. Check that the disk has free space, and see the log for the cause.");
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -80,7 +80,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         Receive<Fetched>(OnFetched);
         ReceivesOfReaders();
         ReceivesOfCopies();
-        Receive<WriteFailed>(failed => Restart(failed, "The memory's file could not be written; it is read again."));
+        Receive<WriteFailed>(failed => Restart(failed, "Failed to write the memory database file; reloading it."));
     }
 
     private OwnNotes ReadNotes() => new(_services.Identity, _services.Clock, _services.Private, _services.Words, _services.Store.Load(null));
@@ -92,7 +92,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         {
             if (PrivateNotes.Parse(exported) is not { } key)
             {
-                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "key is no key of the memory: 64 hex digits, as memory.export gives it."));
+                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid key: expected 64 hex digits, as returned by memory.export."));
                 return;
             }
 
@@ -101,7 +101,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
                 Sender.Tell(
                     new Refusal(
                         ErrorCodes.Conflict,
-                        "This peer has private notes under another key, which could not be read any more. Export and forget them first."
+                        "This peer has private notes encrypted with a different key, and replacing the key would make them unreadable. "
+                            + "Export and forget those notes first."
                     )
                 );
                 return;
@@ -114,7 +115,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         FetchOwnAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
     }
 
-    /// <summary>This peer's records from all that hold vnodes.</summary>
+    /// <summary>Fetches the records that this peer authored from all ring members.</summary>
     private async Task<IReadOnlyList<MemoryRecord>> FetchOwnAsync()
     {
         var pages = new List<IReadOnlyList<ReadOnlyMemory<byte>>>();
@@ -143,12 +144,12 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         _services.Store.WriteAsync(change).PipeTo(Sender, Self, () => restored, Failed);
     }
 
-    /// <summary>Carries a decision out: on this peer's disk first, then on those of the holders.</summary>
+    /// <summary>Executes a decision by writing its records to the local disk, then to the replicas, and sends the reply.</summary>
     private void PersistAndReply(Decision decision, Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, object> reply)
     {
         if (decision.Refusal is { Code: ErrorCodes.NotFound } gone)
         {
-            // An earlier try may have forgotten it here, and not yet in the database.
+            // An earlier attempt may have deleted the note locally but not yet in the database, so flush first.
             _services.Store.WriteAsync(new MemoryChange(null, [], [])).PipeTo(Sender, Self, () => gone, Failed);
             return;
         }
@@ -184,7 +185,10 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         return result;
     }
 
-    /// <summary>This peer may be a holder, too: then others ask it. False when it did not take the records, or not yet.</summary>
+    /// <summary>
+    /// Stores records in the local replica if this peer is a replica for the vnode, because other peers then query it. Returns false if the replica rejected
+    /// the records or timed out.
+    /// </summary>
     private async Task<bool> HoldAsync(int vnode, IReadOnlyList<MemoryRecord> records)
     {
         if (!_services.Current.Value.Ring.IsHolder(_services.Self, vnode))
@@ -206,13 +210,14 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         if (e.GetBaseException() is OperationCanceledException)
         {
-            return new Refusal(ErrorCodes.Internal, "This part of the peer is starting anew. The note may be kept; memory.list tells.");
+            return new Refusal(ErrorCodes.Internal, "The memory component is restarting, and the note may or may not have been stored. Check with memory.list.");
         }
 
         if (e is DatabaseException)
         {
-            // The file has it, as memory does: reading it again would mend nothing.
-            return new Refusal(ErrorCodes.JournalFailed, $"It is done here, and undone if this process ends before its database is back. {e.Message}");
+            // The local file and the in-memory state both have the change, so reloading would not help.
+            return new Refusal(ErrorCodes.JournalFailed, $"The change was applied locally but not saved to the database. "
+                + $"The change is lost if this process exits before the database is available again. {e.Message}");
         }
 
         _self.Tell(new WriteFailed(e, this));
@@ -221,7 +226,9 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
 
     private sealed record Fetched(IReadOnlyList<MemoryRecord> Records, int Before);
 
-    /// <summary>Writes that share a commit fail together, and one restart does for all of them.</summary>
+    /// <summary>
+    /// Restarts the actor after a write failure. Writes in the same commit fail together, so failures from a previous actor instance are ignored.
+    /// </summary>
     private void Restart(WriteFailed failed, string why)
     {
         if (failed.Writer == this)

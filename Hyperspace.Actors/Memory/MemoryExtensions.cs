@@ -20,16 +20,16 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Wires the distributed memory into a peer.</summary>
+/// <summary>Extension methods that add the distributed memory to a peer.</summary>
 public static class MemoryExtensions
 {
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Registers <see cref="ActorKeys.Memory"/> and serves <c>memory.*</c> to peers. Call it after <see cref="ActorKeys.Gossip"/> is registered. Needs
-    /// <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ITrust"/>,
-    /// <see cref="IRpc"/> and <see cref="ISwitch"/> among the services, and takes <c>TextEmbedder</c> if it is there. Set the validator of <see
-    /// cref="Topics.Memory"/> on the mesh.
+    /// Registers <see cref="ActorKeys.Memory"/> and serves the <c>memory.*</c> RPC methods. <see cref="ActorKeys.Gossip"/> must be registered first. Requires
+    /// the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ITrust"/>,
+    /// <see cref="IRpc"/> and <see cref="ISwitch"/> services. <c>TextEmbedder</c> is optional. Configure the mesh with the validator for
+    /// <see cref="Topics.Memory"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -125,7 +125,7 @@ public static class MemoryExtensions
         yield return await holder.Ask<byte[]>(ShardMessages.GetAnnouncement.Instance, AnswerTimeout, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Gives the caller its own records; the secure channel says who it is.</summary>
+    /// <summary>Returns a page of the records that the caller authored. The secure channel authenticates the caller.</summary>
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> GiveBackAsync(RpcCall call, INoteStore store)
     {
         MemoryOwnRequest request;
@@ -135,7 +135,7 @@ public static class MemoryExtensions
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, "The payload is no MemoryOwnRequest.", e);
+            throw new RpcException(RpcStatus.InvalidArgument, "Invalid payload: expected a MemoryOwnRequest.", e);
         }
 
         var after = Convert.ToHexStringLower(request.After.Span);
@@ -149,7 +149,7 @@ public static class MemoryExtensions
         yield return reply.ToByteArray();
     }
 
-    /// <summary>Verifies records beside the actors, which answer meanwhile.</summary>
+    /// <summary>Verifies and stores incoming records. Verification runs outside the actors, so that they stay responsive.</summary>
     private static async Task<MemoryPutReply> PutAsync(MemoryPutRequest request, MemoryServices services, IActorRef holder, CancellationToken cancellationToken)
     {
         var records = new List<MemoryRecord>();
@@ -166,7 +166,7 @@ public static class MemoryExtensions
         var vnode = records[0].Scope.Vnode;
         if (records.Any(record => record.Scope.Vnode != vnode))
         {
-            return new MemoryPutReply { Code = ErrorCodes.InvalidParams, Message = "The records are of several vnodes." };
+            return new MemoryPutReply { Code = ErrorCodes.InvalidParams, Message = "All records in one request must belong to the same vnode." };
         }
 
         var reply = await holder.Ask<object>(new ShardMessages.Put(vnode, records), AnswerTimeout, cancellationToken).ConfigureAwait(false);

@@ -1,44 +1,47 @@
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Bounds of the distributed memory. Those of records are part of the protocol: every peer refuses what is beyond them.</summary>
+/// <summary>The limits of the distributed memory. The record limits are part of the protocol, and every peer rejects records that exceed them.</summary>
 internal static class MemoryLimits
 {
-    /// <summary>Vnodes of the ring. Many more than peers hold each, so that a peer that joins takes a little of each other.</summary>
+    /// <summary>The number of vnodes in the ring. There are far more vnodes than peers, so a joining peer takes a small share from every other peer.</summary>
     public const int Vnodes = 750;
 
-    /// <summary>Copies of each vnode, on distinct peers.</summary>
+    /// <summary>The number of replicas of each vnode, each on a different peer.</summary>
     public const int Copies = 3;
 
-    /// <summary>Peers besides the author that have a note on their disks before it is acknowledged: one of them may be lost.</summary>
+    /// <summary>
+    /// The number of peers, other than the author, that must have a note on disk before the write is acknowledged. This quorum tolerates the loss of one of
+    /// them.
+    /// </summary>
     public const int Acknowledgements = 2;
 
-    /// <summary>Peers in line for a vnode that take its records while others before them are away.</summary>
+    /// <summary>The number of peers in a vnode's preference list. Later peers accept records while earlier peers are unavailable.</summary>
     public const int InLine = 8;
 
-    /// <summary>Characters of a note. Longer texts are better kept in parts, which are found by themselves.</summary>
+    /// <summary>The maximum length of a note, in characters. Store longer texts as several notes, which can then be found individually.</summary>
     public const int MaxContent = 64 * 1024;
 
-    /// <summary>Tags of a note.</summary>
+    /// <summary>The maximum number of tags on a note.</summary>
     public const int MaxTags = 16;
 
-    /// <summary>Characters of a tag, and of a session's id.</summary>
+    /// <summary>The maximum length of a tag or session id, in characters.</summary>
     public const int MaxName = 128;
 
-    /// <summary>Bytes of an envelope: the longest note in four-byte characters, sealed.</summary>
+    /// <summary>The maximum size of an envelope, in bytes. The limit fits the longest note, encrypted, with four bytes per character.</summary>
     public const int MaxEnvelopeBytes = 4 * MaxContent + 16 * 1024;
 
-    /// <summary>Ids of one record that forgets.</summary>
+    /// <summary>The maximum number of note ids in one forget record.</summary>
     public const int MaxForgotten = 1024;
 
-    /// <summary>Records of one call between peers.</summary>
+    /// <summary>The maximum number of records in one put request between peers.</summary>
     public const int MaxPut = 256;
 
-    /// <summary>Words of a question that count.</summary>
+    /// <summary>The maximum number of query terms. Further terms are ignored.</summary>
     public const int MaxTerms = 64;
 
-    /// <summary>Notes of one answer.</summary>
+    /// <summary>The maximum number of notes in one search result.</summary>
     public const int MaxFound = 100;
 
-    /// <summary>Peers that one question may go to.</summary>
+    /// <summary>The maximum number of peers that one query is sent to.</summary>
     public const int MaxAsked = 64;
 }

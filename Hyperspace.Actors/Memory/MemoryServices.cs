@@ -13,25 +13,25 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>What the actors of the memory share.</summary>
-/// <param name="Identity">This peer.</param>
-/// <param name="Clock">Its clock.</param>
-/// <param name="Time">The time.</param>
-/// <param name="Options">How it takes part.</param>
-/// <param name="IsHolder">Whether it holds vnodes for the network.</param>
-/// <param name="Store">Where records are kept.</param>
-/// <param name="Held">The records of the vnodes that it holds.</param>
-/// <param name="Private">Seals private notes.</param>
-/// <param name="Words">Cuts texts into words.</param>
-/// <param name="Embedder">The user's model; null: there is none.</param>
-/// <param name="Rpc">Calls peers.</param>
-/// <param name="Network">Knows them.</param>
-/// <param name="Neighbours">Compares vnodes with them.</param>
+/// <summary>The services that the memory actors share.</summary>
+/// <param name="Identity">This peer's identity.</param>
+/// <param name="Clock">The clock for envelope timestamps.</param>
+/// <param name="Time">The time source.</param>
+/// <param name="Options">The memory options.</param>
+/// <param name="IsHolder">Whether this peer hosts vnode replicas for the network.</param>
+/// <param name="Store">The persistent record store.</param>
+/// <param name="Held">The records and search index of the vnodes that this peer hosts.</param>
+/// <param name="Private">Encrypts and decrypts private notes.</param>
+/// <param name="Words">Splits texts into search terms.</param>
+/// <param name="Embedder">The embedding model, or null if no model is available.</param>
+/// <param name="Rpc">The RPC service for calling other peers.</param>
+/// <param name="Network">The switch, which provides the connected peers and their addresses.</param>
+/// <param name="Neighbours">The anti-entropy client that synchronizes vnodes with other peers.</param>
 /// <param name="Gossip">The gossip actor.</param>
-/// <param name="Current">Who holds what.</param>
-/// <param name="Uptimes">Where it is kept how long they were there.</param>
-/// <param name="Trust">How they stand.</param>
-/// <param name="Random">When things are done, so that peers do not do them together.</param>
+/// <param name="Current">The current replica placement.</param>
+/// <param name="Uptimes">The file that stores the observed uptime of replica peers.</param>
+/// <param name="Trust">The source of peer reputations.</param>
+/// <param name="Random">The random source for jitter, which keeps peers from acting simultaneously.</param>
 internal sealed record MemoryServices(
     PeerIdentity Identity,
     HybridClock Clock,
@@ -53,7 +53,7 @@ internal sealed record MemoryServices(
     Random Random
 )
 {
-    /// <summary>How long an actor or a peer may take for an answer.</summary>
+    /// <summary>The timeout for a request to an actor or another peer.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>This peer's id.</summary>

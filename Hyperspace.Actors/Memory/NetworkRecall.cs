@@ -7,36 +7,38 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Asks holders of all vnodes one question, and merges their answers as if they were one index.</summary>
-/// <param name="services">What it needs.</param>
-/// <param name="calls">Calls holders.</param>
+/// <summary>Sends a query to replicas that together cover all vnodes, and merges their results as if they came from one index.</summary>
+/// <param name="services">The shared memory services.</param>
+/// <param name="calls">The client for calling replica peers.</param>
 internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
 {
-    // Of those that failed others are asked, and of these once more.
+    // The first round, plus two rounds that query other replicas in place of those that failed.
     private const int MaxRounds = 3;
 
-    /// <summary>What one peer answered.</summary>
-    /// <param name="Query">What it was asked.</param>
-    /// <param name="Answer">Its candidates and counts.</param>
-    /// <param name="Records">The envelopes of its candidates, which are not verified yet; of those that were not expected to be among the best, none.</param>
+    /// <summary>The search result from one peer.</summary>
+    /// <param name="Query">The query that was sent to the peer.</param>
+    /// <param name="Answer">The peer's candidates and document counts.</param>
+    /// <param name="Records">
+    /// The unverified envelopes of the candidates. Envelopes are omitted for candidates that were not expected to rank among the best.
+    /// </param>
     private sealed record PeerAnswer(HolderQuery Query, RecallAnswer Answer, IReadOnlyDictionary<string, ReadOnlyMemory<byte>> Records);
 
-    /// <summary>The best notes, best first.</summary>
-    /// <param name="Ranked">Own and others.</param>
-    /// <param name="Items">Counts of all notes that were asked.</param>
-    /// <param name="Records">The verified ones of others.</param>
+    /// <summary>The merged result of a network search.</summary>
+    /// <param name="Ranked">The local and remote notes, best first.</param>
+    /// <param name="Items">The document counts over all searched notes.</param>
+    /// <param name="Records">The verified records of the remote notes.</param>
     public sealed record Result(
         IReadOnlyList<(Candidate Candidate, double Score)> Ranked,
         DocumentCounts Items,
         IReadOnlyDictionary<string, ItemRecord> Records
     );
 
-    /// <summary>Asks.</summary>
-    /// <param name="terms">The question's words.</param>
-    /// <param name="filter">Which notes.</param>
-    /// <param name="limit">Most notes.</param>
-    /// <param name="searchOwn">Searches this peer's own notes, before anything is awaited: the private ones, and those that others hold, too.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Searches the network and the local notes, and returns the merged result.</summary>
+    /// <param name="terms">The query's terms.</param>
+    /// <param name="filter">The filter that notes must match.</param>
+    /// <param name="limit">The maximum number of candidates per peer. Half as many are returned after merging.</param>
+    /// <param name="searchOwn">Searches this peer's private and shared notes. Called before the first await.</param>
+    /// <param name="cancellationToken">A token that cancels the search.</param>
     public async Task<Result> AskAsync(
         IReadOnlyList<uint> terms,
         NoteFilter filter,
@@ -55,7 +57,7 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
             UntilMs = filter.UntilMs,
         };
 
-        // Of each holder twice as many as are wanted, since counts of all change the order.
+        // Each replica returns twice as many candidates as needed, because the global counts can change the order.
         var wanted = (limit + 1) / 2;
         (RecallAnswer Private, RecallAnswer Shared)? own = null;
         var answers = new List<PeerAnswer>();
@@ -82,14 +84,17 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
         return await RankAsync(answers, own.Value.Private, own.Value.Shared, question, wanted, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>How many records a holder sends along: twice as many of the best notes as are to be expected where it searches, and some more.</summary>
+    /// <summary>Returns the number of full records that a replica should enclose: twice its expected share of the top results, plus a small margin.</summary>
     private static int RecordsOf(HolderQuery query, int wanted)
     {
         var searched = query.Vnodes.Count + query.Uncounted.Count - query.Searched.Count;
         return Math.Min(wanted, 2 + (2 * wanted * searched / MemoryLimits.Vnodes));
     }
 
-    /// <summary>Ranks all candidates. Whoever gave one that does not verify is left out whole: made-up ones would take the places of real ones.</summary>
+    /// <summary>
+    /// Ranks all candidates. If a peer returns a record that fails verification, all of its results are discarded, because forged notes would displace real
+    /// notes.
+    /// </summary>
     private async Task<Result> RankAsync(
         List<PeerAnswer> answers,
         RecallAnswer ofPrivate,
@@ -104,7 +109,7 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
         var verified = new Dictionary<string, ItemRecord>(StringComparer.Ordinal);
         while (true)
         {
-            // Own shared notes are counted by their holders, and found here also while no holder has them.
+            // This peer's shared notes are counted by their replicas, but are also searched locally in case no replica has them yet.
             var shared = answers.Exists(answer => answer.Answer.Items.Count > 0) ? ofShared.WithoutCounts(terms) : ofShared;
             var merged = RecallAnswer.Merge([.. answers.Select(answer => answer.Answer), ofPrivate, shared], terms);
             var ranked = merged.Rank(limit);
@@ -115,7 +120,7 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
                 .ToHashSet<PeerAnswer>(ReferenceEqualityComparer.Instance);
             if (incomplete.Count > 0)
             {
-                // At once: one that stalls takes all the time that it may.
+                // Query concurrently, because a stalled peer uses its entire timeout.
                 var whole = await Task.WhenAll(incomplete.Select(answer => AskWholeAsync(answer, question, cancellationToken))).ConfigureAwait(false);
                 answers.RemoveAll(incomplete.Contains);
                 answers.AddRange(whole.OfType<PeerAnswer>());
@@ -131,7 +136,7 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
             answers.RemoveAll(answer => answer.Query.Peer == liar);
         }
 
-        // Null when the record is what it should be; else who gave it.
+        // Returns null if the record is valid, or otherwise the peer that sent it.
         PeerId? Verify(string id)
         {
             var given = answers.Find(answer => answer.Records.ContainsKey(id))!;
@@ -145,15 +150,15 @@ internal sealed class NetworkRecall(MemoryServices services, HolderCalls calls)
         }
     }
 
-    /// <summary>What this peer holds itself was verified when it came.</summary>
+    /// <summary>Parses a record from a peer's result. Records from the local replica were verified on arrival and are not verified again.</summary>
     private MemoryRecord? Open(PeerAnswer given, string id) =>
         given.Query.Peer != services.Self ? MemoryRecord.Open(given.Records[id], out _)
         : SignedEnvelope.OpenStored(given.Records[id], id) is { } stored ? MemoryRecord.Read(stored, out _)
         : null;
 
     /// <summary>
-    /// Asks a holder once more, for all records: more of the best notes are there than were to be expected. Null when it does not give them; if it does not
-    /// answer any more, what it has given counts.
+    /// Queries a replica again for all records, because more of its candidates ranked among the best than expected. Returns null if the replica withholds
+    /// records. If the replica does not respond, the records that it already sent are used.
     /// </summary>
     private async Task<PeerAnswer?> AskWholeAsync(PeerAnswer answer, MemoryRecallRequest question, CancellationToken cancellationToken) =>
         await AskAsync(answer.Query, question, records: 0, cancellationToken).ConfigureAwait(false) is { } reply

@@ -10,16 +10,16 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>What a command does: records to keep, or why not.</summary>
-/// <param name="Records">New records; the note first.</param>
-/// <param name="Refusal">Null: it is carried out.</param>
+/// <summary>The outcome of a memory command: the records to store, or a refusal.</summary>
+/// <param name="Records">The new records, with the note first.</param>
+/// <param name="Refusal">The refusal, or null if the command is accepted.</param>
 internal sealed record Decision(IReadOnlyList<MemoryRecord> Records, Refusal? Refusal = null)
 {
-    /// <summary>A refusal.</summary>
+    /// <summary>Creates a decision that rejects a command.</summary>
     public static Decision Refused(string code, string message) => new([], new Refusal(code, message));
 }
 
-/// <summary>This peer's own notes, private and shared. For one thread at a time; no I/O.</summary>
+/// <summary>The private and shared notes that this peer authored. This type is not thread-safe and does no I/O.</summary>
 internal sealed class OwnNotes
 {
     private readonly PeerIdentity _identity;
@@ -30,54 +30,54 @@ internal sealed class OwnNotes
     private readonly MemorySet _shared;
     private readonly Dictionary<int, HashSet<string>> _vnodes = [];
 
-    /// <param name="identity">Who writes them.</param>
-    /// <param name="clock">When.</param>
-    /// <param name="key">Seals the private ones.</param>
-    /// <param name="words">Cuts them into words.</param>
-    /// <param name="stored">Those that are there already.</param>
+    /// <param name="identity">The identity that signs the notes.</param>
+    /// <param name="clock">The clock for note timestamps.</param>
+    /// <param name="key">Encrypts and decrypts the private notes.</param>
+    /// <param name="words">Splits notes into search terms.</param>
+    /// <param name="stored">The previously stored records.</param>
     public OwnNotes(PeerIdentity identity, HybridClock clock, PrivateNotes key, NoteWords words, IReadOnlyList<SignedEnvelope> stored)
     {
         (_identity, _clock, _key, _self) = (identity, clock, key, identity.PeerId.ToString());
         _private = new MemorySet(words, item => key.Open(item.Scope, item.Item.Sealed.Span), new MemoryIndex());
         _shared = new MemorySet(words, item => item.Item.Open, new MemoryIndex());
 
-        // In the order in which they were written, neighbours lie side by side in the index, and are read together.
+        // Add notes in write order, so that adjacent notes are contiguous in the index and are read together.
         var records = stored.Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
         Apply([.. records.OrderBy(record => record.Scope.Key, StringComparer.Ordinal).ThenBy(record => (record as ItemRecord)?.Item.Seq)]);
     }
 
-    /// <summary>Notes that are there.</summary>
+    /// <summary>The number of readable notes.</summary>
     public int Count => Notes.Count();
 
-    /// <summary>Whether there are private notes that its key opens.</summary>
+    /// <summary>Whether any private note can be decrypted with the current key.</summary>
     public bool HasPrivate => _private.Notes.Any(note => note.IsReadable);
 
-    /// <summary>The vnodes of its records.</summary>
+    /// <summary>The vnodes that contain this peer's records.</summary>
     public IReadOnlyCollection<int> Vnodes => _vnodes.Keys;
 
     private IEnumerable<NoteInfo> Notes => _private.Notes.Concat(_shared.Notes).Where(note => note.IsReadable);
 
-    /// <summary>Ids of its records on a vnode.</summary>
+    /// <summary>Returns the ids of this peer's records on a vnode.</summary>
     public IReadOnlyList<string> IdsOf(int vnode) => _vnodes.TryGetValue(vnode, out var ids) ? [.. ids] : [];
 
-    /// <summary>A note with what replaces it; null when it is not there.</summary>
+    /// <summary>Returns a note and the id of its replacement, or null if the note does not exist.</summary>
     public (NoteInfo Note, bool Shared, string? ReplacedBy)? Find(string id) =>
         _private.Find(id) is { } own ? (own, false, _private.ReplacedBy(own))
         : _shared.Find(id) is { } shared ? (shared, true, _shared.ReplacedBy(shared))
         : null;
 
-    /// <summary>The notes that a filter lets through, the newest first.</summary>
+    /// <summary>Returns the notes that match a filter, newest first.</summary>
     public IEnumerable<NoteInfo> Newest(NoteFilter filter, DateTimeOffset now) =>
         Notes.Where(note => note.Fits(filter, (ulong)now.ToUnixTimeMilliseconds())).OrderByDescending(note => note.WallMs).ThenByDescending(note => note.Seq);
 
-    /// <summary>Searches the private notes, and those that are shared.</summary>
+    /// <summary>Searches the private notes and the shared notes separately.</summary>
     public (RecallAnswer Private, RecallAnswer Shared) Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit) =>
         (_private.Search(terms, filter, now, limit), _shared.Search(terms, filter, now, limit));
 
-    /// <summary>Whether this peer has forgotten a shared note of its own.</summary>
+    /// <summary>Returns whether this peer has forgotten one of its shared notes.</summary>
     public bool HasForgotten(ItemRecord item) => _shared.HasForgotten(item);
 
-    /// <summary>Removes notes whose time is over. Returns what that changes on the disk.</summary>
+    /// <summary>Removes expired notes. Returns the change to write to disk.</summary>
     public MemoryChange Expire(DateTimeOffset now)
     {
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
@@ -92,7 +92,7 @@ internal sealed class OwnNotes
         return new MemoryChange(null, [], [.. expired.Select(note => note.Id)]);
     }
 
-    /// <summary>What storing a note does.</summary>
+    /// <summary>Validates a store command and returns the records to write.</summary>
     public Decision Decide(MemoryCommands.Store command, DateTimeOffset now)
     {
         if (Objection(command, now) is { } objection)
@@ -103,7 +103,7 @@ internal sealed class OwnNotes
         var text = command.Shared ? Redaction.Apply(command.Content) : command.Content;
         if (text.Length > MemoryLimits.MaxContent)
         {
-            return Decision.Refused(ErrorCodes.TooLarge, "Without its secrets, for which longer words stand, the note is too long. Store it in parts.");
+            return Decision.Refused(ErrorCodes.TooLarge, "The note exceeds the maximum length after its secrets are replaced with redaction placeholders. Split it into several notes.");
         }
 
         var content = new MemoryContent
@@ -118,7 +118,7 @@ internal sealed class OwnNotes
         {
             Scope = KeyOf(scope),
 
-            // After a lost disk the count would begin anew, and others would take new notes for forgotten ones.
+            // Use the time as a lower bound. After a disk loss the sequence would otherwise restart, and other peers would treat new notes as forgotten.
             Seq = Math.Max(set.LastSeq(scope) + 1, (ulong)now.ToUnixTimeMilliseconds()),
             ExpiresMs = command.ExpiresAt is { } expires ? (ulong)expires.ToUnixTimeMilliseconds() : 0,
         };
@@ -152,19 +152,19 @@ internal sealed class OwnNotes
         ]);
     }
 
-    /// <summary>What forgetting does.</summary>
+    /// <summary>Validates a forget command and returns the records to write.</summary>
     public Decision Decide(MemoryCommands.Forget command)
     {
         if ((command.Id is null ? 0 : 1) + (command.SessionId is null ? 0 : 1) + (command.All ? 1 : 0) != 1)
         {
-            return Decision.Refused(ErrorCodes.InvalidParams, "Say what to forget: an id, or a sessionId, or all: true.");
+            return Decision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of id, sessionId or all: true.");
         }
 
         if (command.Id is not null)
         {
             return NoteId.Read(command.Id) is { } id && Find(id.EnvelopeId) is var (note, _, _)
                 ? new Decision([Forget(note.Scope, [note.Id], 0)])
-                : Decision.Refused(ErrorCodes.NotFound, "This peer has no note with that id. Only its author can forget a note; memory.list shows yours.");
+                : Decision.Refused(ErrorCodes.NotFound, "This peer has no note with this id. Only a note's author can forget it. Call memory.list to list your notes.");
         }
 
         var session = NoteFilter.HashOf(command.SessionId ?? "");
@@ -172,13 +172,13 @@ internal sealed class OwnNotes
         return new Decision([.. scopes.Select(scope => Forget(scope, [], Math.Max(_private.LastSeq(scope), _shared.LastSeq(scope))))]);
     }
 
-    /// <summary>Adds records. Returns what that changes on the disk.</summary>
+    /// <summary>Adds records. Returns the change to write to disk.</summary>
     public MemoryChange Apply(IReadOnlyList<MemoryRecord> records)
     {
         var (added, removed) = (new List<SignedEnvelope>(), new List<string>());
         foreach (var record in records)
         {
-            // Which notes a record is about may not be known yet: it goes to both.
+            // A forget or replacement record may arrive before its notes, so add it to both sets.
             List<Addition> additions = record is ItemRecord item
                 ? [(item.Item.Open is null ? _private : _shared).Add(record)]
                 : [_private.Add(record), _shared.Add(record)];
@@ -203,21 +203,21 @@ internal sealed class OwnNotes
         var tags = command.Tags ?? [];
         return command switch
         {
-            { Content.Length: 0 } => new Refusal(ErrorCodes.InvalidParams, "content is empty; say what to remember."),
+            { Content.Length: 0 } => new Refusal(ErrorCodes.InvalidParams, "content is empty. Provide the text to store."),
             { Content.Length: > MemoryLimits.MaxContent } => new Refusal(
                 ErrorCodes.TooLarge,
-                $"content has {command.Content.Length} characters; a note has at most {MemoryLimits.MaxContent}. "
-                    + "Store it in parts, which are also found better."
+                $"content has {command.Content.Length} characters; the maximum is {MemoryLimits.MaxContent}. "
+                    + $"Split it into several notes, which also improves search results."
             ),
-            { SessionId.Length: > MemoryLimits.MaxName } => new Refusal(ErrorCodes.InvalidParams, $"sessionId has at most {MemoryLimits.MaxName} characters."),
+            { SessionId.Length: > MemoryLimits.MaxName } => new Refusal(ErrorCodes.InvalidParams, $"sessionId exceeds the maximum of {MemoryLimits.MaxName} characters."),
             _ when tags.Count > MemoryLimits.MaxTags || tags.Any(tag => tag.Length is 0 or > MemoryLimits.MaxName) => new Refusal(
                 ErrorCodes.InvalidParams,
-                $"tags are at most {MemoryLimits.MaxTags} words of 1 to {MemoryLimits.MaxName} characters."
+                $"Invalid tags: expected at most {MemoryLimits.MaxTags} tags of 1 to {MemoryLimits.MaxName} characters each."
             ),
-            { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt has passed already."),
+            { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt must be in the future."),
             { Replaces: { } old } when NoteId.Read(old) is not { } id || Find(id.EnvelopeId) is null => new Refusal(
                 ErrorCodes.NotFound,
-                "replaces is no id of a note of this peer; memory.list shows them."
+                "Invalid replaces: expected the id of one of this peer's notes. Call memory.list to list them."
             ),
             _ => null,
         };
@@ -236,7 +236,7 @@ internal sealed class OwnNotes
 
     private MemoryRecord Seal(string type, IMessage payload) =>
         MemoryRecord.Read(SignedEnvelope.Seal(_identity.Keys, type, payload.ToByteArray(), _clock.Next()), out var reason)
-        ?? throw new InvalidOperationException("An own record breaks the rules: " + reason);
+        ?? throw new InvalidOperationException("A locally created record failed validation: " + reason);
 
     private static ByteString KeyOf(MemoryScope scope) => ByteString.CopyFrom(Convert.FromHexString(scope.Key));
 }

@@ -6,23 +6,26 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>Replicates this peer's own records to the holders of their vnodes.</summary>
-/// <param name="services">What it needs.</param>
-/// <param name="calls">Calls holders.</param>
+/// <summary>Replicates this peer's own records to the replica peers of their vnodes.</summary>
+/// <param name="services">The shared memory services.</param>
+/// <param name="calls">The client for calling replica peers.</param>
 internal sealed class RecordReplicator(MemoryServices services, HolderCalls calls)
 {
-    private static readonly Refusal Unreachable = new(ErrorCodes.PeerUnreachable, "The holder did not answer.");
+    private static readonly Refusal Unreachable = new(ErrorCodes.PeerUnreachable, "The replica peer did not respond.");
 
-    // After two have it, a third that is slow is not waited for any longer; it gets it later.
+    // Once two replicas have the records, wait only this long for the third. Replica repair delivers the records later.
     private static readonly TimeSpan MaxWaitForLast = TimeSpan.FromSeconds(1);
 
-    /// <summary>What became of records.</summary>
-    /// <param name="Copies">Other peers that have them on their disks.</param>
-    /// <param name="IsComplete">Whether those are all that should.</param>
-    /// <param name="Refusal">Why a holder that was reached did not take them; null: none refused.</param>
+    /// <summary>The result of replicating records.</summary>
+    /// <param name="Copies">The number of other peers that have the records on disk.</param>
+    /// <param name="IsComplete">Whether every intended replica has the records.</param>
+    /// <param name="Refusal">The refusal from a reachable replica that rejected the records, or null if no replica rejected them.</param>
     public sealed record ReplicationResult(int Copies, bool IsComplete, Refusal? Refusal);
 
-    /// <summary>The holders of a vnode besides this peer, then those that take their place while they are away.</summary>
+    /// <summary>
+    /// Returns a vnode's preference list without this peer, and the number of remote replicas that are required. The list has the replicas first, followed by
+    /// their fallbacks.
+    /// </summary>
     public (IReadOnlyList<PeerId> Line, int Wanted) Holders(int vnode)
     {
         var line = services.Current.Value.Ring.LineOf(vnode);
@@ -30,11 +33,11 @@ internal sealed class RecordReplicator(MemoryServices services, HolderCalls call
         return (others, Math.Min(others.Count, line.Take(MemoryLimits.Copies).Contains(services.Self) ? MemoryLimits.Copies - 1 : MemoryLimits.Copies));
     }
 
-    /// <summary>Has the records of a vnode kept: by its holders, and by the next in line for each that does not answer.</summary>
+    /// <summary>Writes records to a vnode's replicas. For each replica that fails, the next peer in the preference list is used.</summary>
     public Task<ReplicationResult> PutAsync(int vnode, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken) =>
         ReplicateAsync(vnode, peer => calls.PutAsync(peer, records, cancellationToken), cancellationToken);
 
-    /// <summary>Has the holders of a vnode keep what they lack of these records.</summary>
+    /// <summary>Sends a vnode's replicas whichever of the given records they are missing.</summary>
     public Task<ReplicationResult> CompleteAsync(int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken) =>
         ReplicateAsync(
             vnode,
@@ -90,7 +93,7 @@ internal sealed class RecordReplicator(MemoryServices services, HolderCalls call
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
-                // This peer stops.
+                // This peer is stopping.
             }
             finally
             {

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Matrix;
 namespace Hyperspace.Actors.Matrix.Embedding;
 
 /// <summary>
-/// The vectors of capabilities and of the latest queries, and which capabilities are embedded next. Follows a <see cref="CapabilityIndex"/>. For one
-/// thread at a time.
+/// Holds the embeddings of capabilities and recent queries, and selects the capabilities to embed next. Tracks changes to a <see cref="CapabilityIndex"/>. This
+/// type is not thread-safe.
 /// </summary>
 internal sealed class CapabilityEmbeddings
 {
@@ -18,7 +18,7 @@ internal sealed class CapabilityEmbeddings
     private readonly Dictionary<string, float[]> _queries = new(StringComparer.Ordinal);
     private readonly Queue<string> _queryOrder = new();
 
-    /// <summary>Reads the vectors that a model made before.</summary>
+    /// <summary>Loads the stored vectors of a model.</summary>
     public CapabilityEmbeddings(MatrixStore store, CapabilityIndex index, string model)
     {
         (_index, _ranker) = (index, new EmbeddingRanker(store, model));
@@ -26,16 +26,16 @@ internal sealed class CapabilityEmbeddings
         index.Removed += _queue.Forget;
     }
 
-    /// <summary>How long to wait before the next batch; zero unless the last one failed.</summary>
+    /// <summary>The delay before the next batch. The delay is zero unless the last batch failed.</summary>
     public TimeSpan Pause => _queue.Pause;
 
-    /// <summary>Whether the vector of a query is missing, and would find something.</summary>
+    /// <summary>Returns whether a query should be embedded, because its vector is not cached and at least one capability has a vector.</summary>
     public bool Needs(string query) => _ranker.Count > 0 && !_queries.ContainsKey(query);
 
-    /// <summary>The capabilities nearest to a query; none while its vector is missing.</summary>
+    /// <summary>Returns the capabilities nearest to a query, or an empty list if the query's vector is not cached.</summary>
     public IReadOnlyList<Scored> Rank(string query) => _queries.TryGetValue(query, out var vector) ? _ranker.Rank(vector) : [];
 
-    /// <summary>Keeps the vector of a query in place of the oldest one.</summary>
+    /// <summary>Caches a query's vector, evicting the oldest entry if the cache is full.</summary>
     public void PutQuery(string query, float[] vector)
     {
         if (_queries.TryAdd(query, vector))
@@ -49,15 +49,15 @@ internal sealed class CapabilityEmbeddings
         }
     }
 
-    /// <summary>How many capabilities have a vector, and how many there are.</summary>
+    /// <summary>The number of capabilities that have a vector, and the total number of capabilities.</summary>
     public (int Done, int Total) Progress => (_ranker.Count, _index.Count);
 
-    /// <summary>The capabilities to embed next; empty when all have a vector.</summary>
+    /// <summary>Returns the capabilities to embed next, or an empty list if every capability has a vector.</summary>
     public IReadOnlyList<Capability> NextBatch() => [.. _queue.Next(_index.Ids.Where(id => !_ranker.Contains(id))).Select(_index.Find).OfType<Capability>()];
 
-    /// <summary>Keeps the vectors of a batch, except of capabilities that were removed or changed meanwhile.</summary>
-    /// <param name="batch">The batch.</param>
-    /// <param name="vectors">Its vectors in the same order; missing or null where there is none.</param>
+    /// <summary>Stores the vectors of a batch. Capabilities that were removed or changed in the meantime are skipped.</summary>
+    /// <param name="batch">The capabilities in the batch.</param>
+    /// <param name="vectors">The vectors in batch order. An entry is missing or null if embedding failed for that capability.</param>
     public void PutBatch(IReadOnlyList<Capability> batch, IReadOnlyList<float[]?> vectors)
     {
         List<string> given = [],
@@ -84,7 +84,7 @@ internal sealed class CapabilityEmbeddings
         _queue.Completed(given, failed);
     }
 
-    /// <summary>The text of a capability that is embedded.</summary>
+    /// <summary>Returns the text that is embedded for a capability.</summary>
     public static string TextOf(Capability capability) =>
         ModelEmbedder.Cut($"{CapabilityIndex.Spaced(capability.Name)}: {capability.Description} {string.Join(' ', capability.Tags)}");
 }

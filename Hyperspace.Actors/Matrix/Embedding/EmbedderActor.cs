@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Matrix;
 namespace Hyperspace.Actors.Matrix.Embedding;
 
 /// <summary>
-/// Calls the embedding model: for queries at once, a bounded number at a time; for capabilities in batches, one after the other, with pauses after
-/// failures. Asks <see cref="MatrixActor"/> for each next batch, which also keeps the vectors.
+/// Calls the embedding model. Queries are embedded immediately, with bounded concurrency. Capabilities are embedded in sequential batches, with backoff after
+/// failures. <see cref="MatrixActor"/> supplies each batch and stores the vectors.
 /// </summary>
 internal sealed class EmbedderActor : HandlerActor, IWithTimers
 {
@@ -61,7 +61,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
         _queries--;
         if (ended.Vector is null)
         {
-            _log.Info("The embedding model returned no vector for a query: {0}", ended.Failure ?? "the answer is not a vector");
+            _log.Info("The embedding model returned no vector for a query: {0}", ended.Failure ?? "the response is not a vector");
         }
 
         _matrix.Tell(new QueryEmbedded(ended.Command.Query, ended.Vector, ended.Command.Request, ended.Command.ReplyTo));
@@ -85,7 +85,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
             return;
         }
 
-        _work ??= _begin("Embedding what tools and agents say of themselves");
+        _work ??= _begin("Embedding tool and agent descriptions");
         _work.Report(batch.Progress.Done, batch.Progress.Total);
         _model
             .VectorsAsync([.. batch.Capabilities.Select(CapabilityEmbeddings.TextOf)], BatchTimeout)
@@ -110,7 +110,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
             "The embedding model returned no vectors for {0} capabilities; retry in {1} s: {2}",
             stored.Count,
             stored.Pause.TotalSeconds,
-            stored.Failure ?? "the answer contains none"
+            stored.Failure ?? "the response contains no vectors"
         );
         Timers.StartSingleTimer(nameof(RetryDue), RetryDue.Instance, stored.Pause);
     }
@@ -121,44 +121,44 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
         _work = null;
     }
 
-    /// <summary>Embeds a query. Answered to the matrix with <see cref="QueryEmbedded"/>.</summary>
-    /// <param name="Query">The query.</param>
-    /// <param name="Request">The request that waits for it, and is returned with the vector.</param>
-    /// <param name="ReplyTo">Who sent the request.</param>
+    /// <summary>Embeds a query. The matrix actor receives the result as <see cref="QueryEmbedded"/>.</summary>
+    /// <param name="Query">The query text.</param>
+    /// <param name="Request">The request that is waiting for the vector. The request is returned with the result.</param>
+    /// <param name="ReplyTo">The sender of the request.</param>
     public sealed record EmbedQuery(string Query, object Request, IActorRef ReplyTo);
 
-    /// <summary>A query's vector; null when there is none.</summary>
+    /// <summary>The result of embedding a query. The vector is null if embedding failed.</summary>
     public sealed record QueryEmbedded(string Query, float[]? Vector, object Request, IActorRef ReplyTo);
 
-    /// <summary>There may be capabilities without a vector.</summary>
+    /// <summary>Signals that some capabilities may not have a vector yet.</summary>
     public sealed class CapabilitiesChanged
     {
-        /// <summary>The one instance.</summary>
+        /// <summary>The singleton instance.</summary>
         public static CapabilitiesChanged Instance { get; } = new();
     }
 
-    /// <summary>To the matrix; answered with <see cref="Batch"/>.</summary>
+    /// <summary>Requests the next batch from the matrix actor. The reply is <see cref="Batch"/>.</summary>
     public sealed class GetBatch
     {
-        /// <summary>The one instance.</summary>
+        /// <summary>The singleton instance.</summary>
         public static GetBatch Instance { get; } = new();
     }
 
-    /// <summary>The capabilities to embed next; empty when all have a vector.</summary>
-    /// <param name="Capabilities">The batch.</param>
-    /// <param name="Progress">How many capabilities have a vector, and how many there are.</param>
+    /// <summary>The capabilities to embed next. The batch is empty if every capability has a vector.</summary>
+    /// <param name="Capabilities">The capabilities in the batch.</param>
+    /// <param name="Progress">The number of capabilities that have a vector, and the total number of capabilities.</param>
     public sealed record Batch(IReadOnlyList<Capability> Capabilities, (int Done, int Total) Progress);
 
-    /// <summary>To the matrix; answered with <see cref="BatchStored"/>.</summary>
-    /// <param name="Capabilities">The batch.</param>
-    /// <param name="Vectors">Their vectors in the same order; missing or null where there is none.</param>
-    /// <param name="Failure">Why the call failed; null: it did not.</param>
+    /// <summary>Delivers the vectors of a batch to the matrix actor. The reply is <see cref="BatchStored"/>.</summary>
+    /// <param name="Capabilities">The capabilities in the batch.</param>
+    /// <param name="Vectors">The vectors in batch order. An entry is missing or null if embedding failed for that capability.</param>
+    /// <param name="Failure">The reason why the model call failed, or null if it succeeded.</param>
     public sealed record BatchEmbedded(IReadOnlyList<Capability> Capabilities, IReadOnlyList<float[]?> Vectors, string? Failure);
 
-    /// <summary>The vectors of a batch are kept.</summary>
-    /// <param name="Count">Capabilities in the batch.</param>
-    /// <param name="Failure">Why the call failed; null: it did not.</param>
-    /// <param name="Pause">How long to wait before the next batch.</param>
+    /// <summary>Confirms that the vectors of a batch were stored.</summary>
+    /// <param name="Count">The number of capabilities in the batch.</param>
+    /// <param name="Failure">The reason why the model call failed, or null if it succeeded.</param>
+    /// <param name="Pause">The delay before the next batch.</param>
     public sealed record BatchStored(int Count, string? Failure, TimeSpan Pause);
 
     private sealed record QueryEnded(EmbedQuery Command, float[]? Vector, string? Failure);

@@ -3,8 +3,8 @@ using Hyperspace.Actors.Models.Embedding;
 namespace Hyperspace.Actors.Matrix.Embedding;
 
 /// <summary>
-/// Which capabilities are embedded next: first new ones, many at once; then failed ones, one at a time, since a single text may make a whole call
-/// fail.
+/// Selects the capabilities to embed next. New capabilities go first, in batches. Failed capabilities are retried one at a time, because a single text can fail
+/// a whole request.
 /// </summary>
 internal sealed class EmbeddingQueue
 {
@@ -14,14 +14,14 @@ internal sealed class EmbeddingQueue
     private readonly Dictionary<string, int> _failures = new(StringComparer.Ordinal);
     private int _consecutiveFailures;
 
-    /// <summary>How long to wait before the next call; none unless the last one gave nothing.</summary>
+    /// <summary>The delay before the next request. The delay is zero unless the last request returned no vectors.</summary>
     public TimeSpan Pause =>
         _consecutiveFailures == 0
             ? TimeSpan.Zero
             : TimeSpan.FromSeconds(Math.Min(MaxPause.TotalSeconds, 1 << Math.Min(_consecutiveFailures - 1, MaxDoublings)));
 
-    /// <summary>The next call.</summary>
-    /// <param name="missing">The capabilities without a vector.</param>
+    /// <summary>Returns the capability ids for the next request.</summary>
+    /// <param name="missing">The ids of the capabilities that have no vector.</param>
     public IReadOnlyList<string> Next(IEnumerable<string> missing)
     {
         var (untried, again, least) = (new List<string>(), (string?)null, int.MaxValue);
@@ -46,9 +46,9 @@ internal sealed class EmbeddingQueue
             : [again];
     }
 
-    /// <summary>A call has ended.</summary>
-    /// <param name="given">Those of which a vector came.</param>
-    /// <param name="failed">Those of which none did.</param>
+    /// <summary>Records the result of an embedding request.</summary>
+    /// <param name="given">The capabilities that received a vector.</param>
+    /// <param name="failed">The capabilities that did not receive a vector.</param>
     public void Completed(IReadOnlyCollection<string> given, IReadOnlyCollection<string> failed)
     {
         _consecutiveFailures = given.Count > 0 || failed.Count == 0 ? 0 : _consecutiveFailures + 1;
@@ -63,6 +63,6 @@ internal sealed class EmbeddingQueue
         }
     }
 
-    /// <summary>A capability was removed or has changed.</summary>
+    /// <summary>Clears the failure count of a capability that was removed or changed.</summary>
     public void Forget(string id) => _failures.Remove(id);
 }

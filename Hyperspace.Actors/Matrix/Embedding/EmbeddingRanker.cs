@@ -4,14 +4,17 @@ using Hyperspace.Actors.Matrix.Search;
 
 namespace Hyperspace.Actors.Matrix.Embedding;
 
-/// <summary>A model's vectors of capabilities, in memory and in the file. Vectors of another model are ignored. For one thread at a time.</summary>
+/// <summary>
+/// Stores one model's capability vectors in memory and in the store, and ranks them by similarity. Vectors from other models are ignored. This type is not
+/// thread-safe.
+/// </summary>
 internal sealed class EmbeddingRanker
 {
     private readonly MatrixStore _store;
     private readonly string _model;
     private readonly Dictionary<string, float[]> _vectors = new(StringComparer.Ordinal);
 
-    /// <summary>Reads the vectors of a model, after those of capabilities that are gone have been removed.</summary>
+    /// <summary>Deletes the vectors of capabilities that no longer exist, then loads the model's remaining vectors.</summary>
     public EmbeddingRanker(MatrixStore store, string model)
     {
         (_store, _model) = (store, model);
@@ -23,13 +26,13 @@ internal sealed class EmbeddingRanker
         }
     }
 
-    /// <summary>How many capabilities have a vector.</summary>
+    /// <summary>The number of capabilities that have a vector.</summary>
     public int Count => _vectors.Count;
 
-    /// <summary>Whether a capability has one.</summary>
+    /// <summary>Returns whether a capability has a vector.</summary>
     public bool Contains(string id) => _vectors.ContainsKey(id);
 
-    /// <summary>Keeps the vector of a capability, which is at length 1.</summary>
+    /// <summary>Stores a capability's vector, which must have unit length.</summary>
     public void Put(string id, float[] vector)
     {
         _vectors[id] = vector;
@@ -41,10 +44,10 @@ internal sealed class EmbeddingRanker
         );
     }
 
-    /// <summary>Removes the vector of a capability that was removed or changed. The index removes it from the file.</summary>
+    /// <summary>Removes the in-memory vector of a capability that was removed or changed. The capability index deletes the stored vector.</summary>
     public void Remove(string id) => _vectors.Remove(id);
 
-    /// <summary>The capabilities nearest to a query, best first; scores are cosines above 0.</summary>
+    /// <summary>Returns the capabilities nearest to a query vector, best first. Scores are positive cosine similarities.</summary>
     public IReadOnlyList<Scored> Rank(float[] query) =>
         [
             .. _vectors

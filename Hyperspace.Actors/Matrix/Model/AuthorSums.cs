@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// One author's sums by capability: what a signed delta proves, and votes that ran ahead of it. Of too many capabilities those are
-/// kept that come first by ordinal id; whatever is proven displaces what is not. So what is proven is a function of the
-/// deltas alone, in whatever order they and the votes come.
+/// One author's outcome sums by capability. The sums consist of the part that a signed delta proves and any newer votes. When there are too many capabilities,
+/// the lowest ids in ordinal order are retained, and proven entries displace unproven entries. The proven sums therefore depend only on the deltas, regardless
+/// of the order in which deltas and votes arrive.
 /// </summary>
 internal sealed class AuthorSums
 {
@@ -11,41 +11,41 @@ internal sealed class AuthorSums
     private readonly SortedSet<string> _proven = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _unproven = new(StringComparer.Ordinal);
 
-    // What is proven where votes ran ahead; elsewhere it is what the sums are.
+    // The proven sums of capabilities that have newer votes. For other proven capabilities, the proven sums equal the current sums.
     private readonly Dictionary<string, OutcomeSums> _behind = new(StringComparer.Ordinal);
 
-    /// <summary>The sums, with the votes ahead, by ordinal id.</summary>
+    /// <summary>The current sums, including unproven votes, ordered by capability id.</summary>
     public IReadOnlyDictionary<string, OutcomeSums> Sums => _sums;
 
-    /// <summary>How many outcomes they are of.</summary>
+    /// <summary>The total number of outcomes in the sums.</summary>
     public ulong Outcomes { get; private set; }
 
-    /// <summary>What they weigh, see <see cref="OutcomeSums.Size"/>.</summary>
+    /// <summary>The total size of the sums, in the units of <see cref="OutcomeSums.Size"/>.</summary>
     public long Size { get; private set; }
 
-    /// <summary>The sums of a capability; empty when there are none.</summary>
+    /// <summary>Returns the sums for a capability, or empty sums if there are none.</summary>
     public OutcomeSums Find(string capability) => _sums.GetValueOrDefault(capability, OutcomeSums.Empty);
 
-    /// <summary>What a delta proved of a capability; empty when nothing did.</summary>
+    /// <summary>Returns the sums that a delta proved for a capability, or empty sums if there is no such delta.</summary>
     public OutcomeSums Proven(string capability) =>
         !_proven.Contains(capability) ? OutcomeSums.Empty : _behind.GetValueOrDefault(capability) ?? _sums[capability];
 
-    /// <summary>Whether a further capability would displace another.</summary>
+    /// <summary>Whether adding a capability would require evicting another.</summary>
     public bool IsFull => _sums.Count >= MatrixModel.MaxCapabilities;
 
-    /// <summary>What goes next: what comes last of the unproven, then of the proven.</summary>
+    /// <summary>The capability to evict next: the highest unproven id, or the highest proven id if all are proven.</summary>
     public string? Last => _unproven.Max ?? _proven.Max;
 
-    /// <summary>What comes last of all.</summary>
+    /// <summary>The highest capability id in ordinal order, whether proven or not.</summary>
     public string? LastOfAll => string.CompareOrdinal(_unproven.Max, _proven.Max) > 0 ? _unproven.Max : _proven.Max;
 
-    /// <summary>Whether another capability of a delta displaces <see cref="Last"/>.</summary>
+    /// <summary>Returns whether a new capability from a delta displaces <see cref="Last"/>.</summary>
     public bool Displaces(string capability) => _unproven.Count > 0 || string.CompareOrdinal(capability, _proven.Max) < 0;
 
-    /// <summary>Sets the sums of a capability, and what of them is proven. Returns what they were.</summary>
-    /// <param name="capability">The capability.</param>
-    /// <param name="sums">Its sums; empty removes it.</param>
-    /// <param name="proven">What a delta proves of it: the same object when that is all, empty when nothing.</param>
+    /// <summary>Sets a capability's current and proven sums. Returns the previous sums.</summary>
+    /// <param name="capability">The capability id.</param>
+    /// <param name="sums">The current sums. Empty sums remove the capability.</param>
+    /// <param name="proven">The part that a delta proves: the same instance if fully proven, or empty sums if unproven.</param>
     public OutcomeSums Set(string capability, OutcomeSums sums, OutcomeSums proven)
     {
         var before = Find(capability);

@@ -1,12 +1,15 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
-/// <summary>Divides the keys of one reply fairly among the authors whose digests differ. Pure.</summary>
+/// <summary>Divides the keys of one sync reply fairly among the authors whose digests differ.</summary>
 internal static class KeyShares
 {
-    /// <summary>All keys of those who have few, and of the others as many each as is left for them, another part each time.</summary>
-    /// <param name="authors">Each author's keys.</param>
-    /// <param name="most">Most keys altogether.</param>
-    /// <param name="random">Where the part of an author begins.</param>
+    /// <summary>
+    /// Selects the keys for a reply. Authors with few keys get all of theirs. The remaining capacity is split equally among the other authors, with a random
+    /// slice for each.
+    /// </summary>
+    /// <param name="authors">The keys of each author.</param>
+    /// <param name="most">The maximum total number of keys.</param>
+    /// <param name="random">The random source that picks the start of each author's slice.</param>
     public static IEnumerable<ulong> Of(IReadOnlyList<IReadOnlyCollection<ulong>> authors, int most, Random random)
     {
         var (left, waiting) = (most, authors.Count);

@@ -3,34 +3,37 @@ using Hyperspace.Actors.Reputation;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Evicts authors and capabilities when the matrix is full. Of too many authors, the least trusted with the fewest outcomes goes. Of too much data,
-/// authors lose capabilities by size relative to trust. This peer's own outcomes are never evicted. For one thread at a time.
+/// Evicts authors and capabilities when the matrix is full. If there are too many authors, the least trusted author with the fewest outcomes is evicted. If
+/// there is too much data, the authors with the largest size relative to their trust lose capabilities. Local outcomes are never evicted. This type is not
+/// thread-safe.
 /// </summary>
-/// <param name="model">The sums.</param>
-/// <param name="proofs">Their envelopes.</param>
-/// <param name="trust">What the authors weigh; null: all the same.</param>
-/// <param name="most">Most that all sums and envelopes may weigh: a unit is a term, or <see cref="EnvelopeUnit"/> bytes of envelopes.</param>
+/// <param name="model">The model that holds the outcome sums.</param>
+/// <param name="proofs">The envelopes that prove the sums.</param>
+/// <param name="trust">The source of author weights, or null to weight all authors equally.</param>
+/// <param name="most">The maximum total size of all sums and envelopes. One unit is one term, or <see cref="EnvelopeUnit"/> bytes of envelopes.</param>
 internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITrust? trust, long most = MatrixEviction.MaxSize)
 {
-    /// <summary>Most that all sums and envelopes weigh.</summary>
+    /// <summary>The default maximum total size of all sums and envelopes, in size units.</summary>
     public const long MaxSize = 8_000_000;
 
-    /// <summary>So many bytes of envelopes, on the disk, weigh as much as a term in memory.</summary>
+    /// <summary>The number of envelope bytes on disk that count as one size unit, equal to one term in memory.</summary>
     public const int EnvelopeUnit = 64;
 
-    // An author of no weight is held to as much as if it had that one.
+    // Added to every author's weight, so that an author with zero weight still gets a small share.
     private const double MinWeight = 1.0 / 16;
 
-    // The lowest-ranked author of the full model at that version of the trust. Authors that do not rank higher are refused without searching again.
+    // The lowest-ranked author of the full model, cached per trust version. Authors that do not rank higher are rejected without another scan.
     private (double Weight, ulong Outcomes, string Author)? _least;
     private long _version;
 
-    /// <summary>What is taken, in units.</summary>
+    /// <summary>The current total size of all sums and envelopes, in size units.</summary>
     public long Size => model.Size + (proofs.Bytes / EnvelopeUnit);
 
-    /// <summary>Whether an author is known or finds room; if need be, the least of the known is forgotten for it.</summary>
-    /// <param name="author">The author.</param>
-    /// <param name="outcomes">How many outcomes it has published.</param>
+    /// <summary>
+    /// Returns whether an author is already known or can be added. If the model is full, the lowest-ranked author is evicted for a higher-ranked newcomer.
+    /// </summary>
+    /// <param name="author">The author's peer id.</param>
+    /// <param name="outcomes">The number of outcomes that the author has published.</param>
     public bool Admits(string author, ulong outcomes)
     {
         if (!model.IsFull || model.IsSelf(author) || model.OutcomesOf(author) > 0)
@@ -54,13 +57,13 @@ internal sealed class MatrixEviction(MatrixModel model, MatrixProofs proofs, ITr
         return true;
     }
 
-    /// <summary>Makes room when too much is taken.</summary>
+    /// <summary>Evicts capabilities if the total size exceeds the limit.</summary>
     public void Shrink()
     {
         var enough = most;
         while (Size > enough && model.Others.MaxBy(Burden) is { } heaviest)
         {
-            // Somewhat more than need be, else each further delta would look for room again.
+            // Evict slightly more than necessary, so that the next delta does not trigger another eviction.
             enough = most - (most / 64);
             var less = SizeOf(heaviest) * 7 / 8;
             do

@@ -6,103 +6,103 @@ namespace Hyperspace.Actors.Matrix.Model;
 /// <summary>The result of applying a vote.</summary>
 internal enum VoteResult
 {
-    /// <summary>It is in the sums now.</summary>
+    /// <summary>The vote was added to the sums.</summary>
     Applied,
 
-    /// <summary>The sums have it, or something newer, already.</summary>
+    /// <summary>The sums already include this vote or a newer one.</summary>
     Known,
 
-    /// <summary>Votes before it are missing; the author's next delta contains them.</summary>
+    /// <summary>Earlier votes are missing. The author's next delta contains them.</summary>
     Early,
 
-    /// <summary>Nothing of this author or capability is taken in.</summary>
+    /// <summary>The model does not accept this author or capability.</summary>
     Refused,
 }
 
 /// <summary>The result of merging the sums of a delta.</summary>
 internal enum SumsResult
 {
-    /// <summary>Newer ones are proven, or there is no room for these.</summary>
+    /// <summary>Newer sums are already proven, or the model has no capacity for these sums.</summary>
     Refused,
 
-    /// <summary>The very same are proven.</summary>
+    /// <summary>Identical sums were already proven.</summary>
     Same,
 
-    /// <summary>They are proven now, and were known from votes.</summary>
+    /// <summary>The sums were already known from votes and are now proven.</summary>
     Proven,
 
-    /// <summary>They are proven now, and were unknown.</summary>
+    /// <summary>The sums were new and are now proven.</summary>
     News,
 }
 
-/// <summary>The sums of one author and capability changed.</summary>
-/// <param name="Author">The author.</param>
-/// <param name="Capability">The capability.</param>
-/// <param name="Before">What they were.</param>
-/// <param name="After">What they are.</param>
+/// <summary>A change to one author's sums for one capability.</summary>
+/// <param name="Author">The author's peer id.</param>
+/// <param name="Capability">The capability id.</param>
+/// <param name="Before">The sums before the change.</param>
+/// <param name="After">The sums after the change.</param>
 internal readonly record struct SumsChange(string Author, string Capability, OutcomeSums Before, OutcomeSums After);
 
 /// <summary>
-/// Every author's sums: a CRDT of one register per author and capability, in which more outcomes replace fewer (ties by
-/// bytes). The same deltas, in any order and however often, give the same bytes on every peer; votes run ahead of them until the
-/// author's next delta. Not safe for several threads: it belongs to one actor.
+/// The outcome sums of every author, as a CRDT with one register per author and capability. Sums with more outcomes win, and ties are broken by comparing
+/// bytes. The same deltas produce the same bytes on every peer, regardless of order or duplicates. Votes are applied provisionally until the author's next
+/// delta. This type is not thread-safe and belongs to one actor.
 /// </summary>
-/// <param name="self">This peer: there is always room for its own outcomes.</param>
+/// <param name="self">The id of this peer, whose outcomes are exempt from the author limit.</param>
 /// <remarks>
-/// The author with the empty name is this peer for itself: its outcomes of its own capabilities, which are not published. An author keeps at most
-/// <see cref="MaxCapabilities"/>, those that come first by ordinal id, so that all peers keep the same ones. Of more than <see cref="MaxAuthors"/>
-/// only those are known that came first, until some are forgotten.
+/// The author with the empty name holds this peer's outcomes for its own capabilities, which are not published. Each author has at most
+/// <see cref="MaxCapabilities"/> capabilities. The lowest ids in ordinal order are retained, so that all peers retain the same set. Beyond
+/// <see cref="MaxAuthors"/>, new authors are rejected until an existing author is removed.
 /// </remarks>
 internal sealed class MatrixModel(string self = "")
 {
-    /// <summary>Most other authors.</summary>
+    /// <summary>The maximum number of authors other than this peer.</summary>
     public const int MaxAuthors = 4096;
 
-    /// <summary>Most capabilities of one author.</summary>
+    /// <summary>The maximum number of capabilities per author.</summary>
     public const int MaxCapabilities = 4096;
 
-    /// <summary>Longest capability id, in characters.</summary>
+    /// <summary>The maximum length of a capability id, in characters.</summary>
     public const int MaxCapability = 256;
 
     private readonly Dictionary<string, AuthorSums> _authors = new(StringComparer.Ordinal);
     private int _others;
 
-    /// <summary>Heard right after each change, in the thread of the change.</summary>
+    /// <summary>Raised synchronously after each change.</summary>
     public event Action<SumsChange>? Changed;
 
-    /// <summary>The authors, in no order.</summary>
+    /// <summary>All authors, in no particular order.</summary>
     public IReadOnlyCollection<string> Authors => _authors.Keys;
 
-    /// <summary>The authors other than this peer, in no order.</summary>
+    /// <summary>The authors other than this peer, in no particular order.</summary>
     public IEnumerable<string> Others => _authors.Keys.Where(a => !IsSelf(a));
 
-    /// <summary>Whether another author finds no room.</summary>
+    /// <summary>Whether the author limit has been reached.</summary>
     public bool IsFull => _others >= MaxAuthors;
 
-    /// <summary>What all sums weigh, see <see cref="OutcomeSums.Size"/>.</summary>
+    /// <summary>The total size of all sums, in the units of <see cref="OutcomeSums.Size"/>.</summary>
     public long Size { get; private set; }
 
-    /// <summary>The sums of one author and capability; empty when there are none.</summary>
+    /// <summary>Returns an author's sums for a capability, or empty sums if there are none.</summary>
     public OutcomeSums Find(string author, string capability) => _authors.TryGetValue(author, out var known) ? known.Find(capability) : OutcomeSums.Empty;
 
-    /// <summary>One author's sums by capability, ordinal.</summary>
+    /// <summary>Returns an author's sums, ordered by capability id.</summary>
     public IReadOnlyDictionary<string, OutcomeSums> Of(string author) =>
         _authors.TryGetValue(author, out var known) ? known.Sums : new SortedDictionary<string, OutcomeSums>(StringComparer.Ordinal);
 
-    /// <summary>How many outcomes an author has published.</summary>
+    /// <summary>Returns the number of outcomes that an author has published.</summary>
     public ulong OutcomesOf(string author) => _authors.TryGetValue(author, out var known) ? known.Outcomes : 0;
 
-    /// <summary>What an author's sums weigh.</summary>
+    /// <summary>Returns the total size of an author's sums.</summary>
     public long SizeOf(string author) => _authors.TryGetValue(author, out var known) ? known.Size : 0;
 
-    /// <summary>Whether this peer is the author, for others or for itself.</summary>
+    /// <summary>Returns whether an author is this peer, under either its peer id or the empty name for unpublished outcomes.</summary>
     public bool IsSelf(string author) => author.Length == 0 || author == self;
 
-    /// <summary>Whether an author offers the capability itself: its outcomes of that do not count.</summary>
+    /// <summary>Returns whether an author offers a capability itself. An author's outcomes for its own capabilities do not count.</summary>
     public static bool IsOwn(string author, string capability) =>
         author.Length > 0 && capability.Length > author.Length && capability[author.Length] == '/' && capability.StartsWith(author, StringComparison.Ordinal);
 
-    /// <summary>One more outcome of this peer's own. Returns its ordinal, from 1 on; 0 when the author is full.</summary>
+    /// <summary>Records a local outcome. Returns its 1-based ordinal, or 0 if the author has reached the capability limit.</summary>
     public ulong Record(string author, string capability, ReadOnlySpan<uint> terms, bool good)
     {
         if (!Fits(author, capability) || Author(author) is not { } known)
@@ -126,7 +126,7 @@ internal sealed class MatrixModel(string self = "")
         return after.Outcomes;
     }
 
-    /// <summary>A vote as its author signed it: it counts when it is the next of its capability, and displaces none.</summary>
+    /// <summary>Applies a signed vote. The vote counts only if it is the next in sequence for its capability and requires no eviction.</summary>
     public VoteResult Apply(string author, string capability, ulong ordinal, ReadOnlySpan<uint> terms, bool good)
     {
         var before = Find(author, capability);
@@ -149,7 +149,7 @@ internal sealed class MatrixModel(string self = "")
         return VoteResult.Applied;
     }
 
-    /// <summary>Merges an author's sums of a capability.</summary>
+    /// <summary>Merges an author's sums for a capability from a signed delta.</summary>
     public SumsResult Merge(string author, string capability, OutcomeSums sums)
     {
         if (sums.Outcomes == 0 || !Fits(author, capability) || Author(author) is not { } known)
@@ -173,18 +173,18 @@ internal sealed class MatrixModel(string self = "")
             Set(author, known, known.Last!, OutcomeSums.Empty, OutcomeSums.Empty);
         }
 
-        // Votes that ran ahead stay; of as many outcomes what is signed as a whole beats what was pieced together.
+        // Keep votes that are ahead of the delta. If the outcome counts are equal, prefer the signed sums to sums built from votes.
         var after = before.Outcomes > sums.Outcomes ? before : sums;
         var same = after.CompareTo(before) == 0;
         Set(author, known, capability, after, sums);
         return same ? SumsResult.Proven : SumsResult.News;
     }
 
-    /// <summary>Takes in what was known before a restart.</summary>
-    /// <param name="author">The author.</param>
-    /// <param name="capability">The capability.</param>
-    /// <param name="sums">Its sums.</param>
-    /// <param name="proven">What a delta proves of them; empty when none does.</param>
+    /// <summary>Restores persisted sums after a restart.</summary>
+    /// <param name="author">The author's peer id.</param>
+    /// <param name="capability">The capability id.</param>
+    /// <param name="sums">The current sums.</param>
+    /// <param name="proven">The part of the sums that a delta proves, or empty sums if there is no such delta.</param>
     public void Restore(string author, string capability, OutcomeSums sums, OutcomeSums proven)
     {
         if (Fits(author, capability) && Author(author) is { } known)
@@ -193,7 +193,7 @@ internal sealed class MatrixModel(string self = "")
         }
     }
 
-    /// <summary>Forgets an author's last capability, an unproven one if there is any.</summary>
+    /// <summary>Evicts the author's capability with the highest id, preferring unproven capabilities.</summary>
     public void ForgetLast(string author)
     {
         if (_authors.TryGetValue(author, out var known) && known.Last is { } last)
@@ -202,7 +202,7 @@ internal sealed class MatrixModel(string self = "")
         }
     }
 
-    /// <summary>Forgets all of an author.</summary>
+    /// <summary>Removes all of an author's sums.</summary>
     public void Forget(string author)
     {
         while (_authors.ContainsKey(author))
@@ -211,7 +211,7 @@ internal sealed class MatrixModel(string self = "")
         }
     }
 
-    /// <summary>What peers share of the model in bytes: equal on two peers exactly when that is.</summary>
+    /// <summary>Serializes the shared part of the model. The bytes are equal on two peers if and only if their shared state is equal.</summary>
     public byte[] ToCanonicalBytes()
     {
         using var bytes = new MemoryStream();
@@ -229,7 +229,7 @@ internal sealed class MatrixModel(string self = "")
 
     private static bool Fits(string author, string capability) => capability.Length is > 0 and <= MaxCapability && !IsOwn(author, capability);
 
-    // Null: there is no room for another. A new one is kept from its first sums on.
+    // Returns null if the author limit is reached. A new author is added to the model when its first sums are set.
     private AuthorSums? Author(string author) =>
         _authors.TryGetValue(author, out var known) ? known
         : IsFull && !IsSelf(author) ? null

@@ -4,47 +4,49 @@ using Hyperspace.Actors.Identity;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Which signed delta proves the sums of each author and capability: what may be handed on to others. It follows what a
-/// <see cref="MatrixModel"/> takes in, so the same deltas, in any order, leave the same envelopes; those that prove nothing any more are
-/// forgotten. For one thread at a time.
+/// Tracks which signed delta proves each author's sums for each capability. Only these envelopes are forwarded to other peers. The proofs mirror the sums that
+/// a <see cref="MatrixModel"/> accepts, so the same deltas in any order leave the same envelopes. An envelope that no longer proves any sums is dropped. This
+/// type is not thread-safe.
 /// </summary>
 internal sealed class MatrixProofs
 {
     private readonly Dictionary<string, Author> _authors = new(StringComparer.Ordinal);
     private readonly HashSet<ulong> _keys = [];
 
-    /// <summary>The key of an envelope: the first bytes of its id.</summary>
+    /// <summary>Returns an envelope's key, which is the first 8 bytes of its id.</summary>
     public static ulong KeyOf(SignedEnvelope envelope) => BinaryPrimitives.ReadUInt64LittleEndian(Convert.FromHexString(envelope.Id.AsSpan(0, 16)));
 
-    /// <summary>Each author with the exclusive or of the keys of its envelopes, ordinal.</summary>
+    /// <summary>Each author with the XOR of its envelope keys, in ordinal order of author.</summary>
     public IEnumerable<(string Author, ulong Digest)> Digests => _authors.OrderBy(a => a.Key, StringComparer.Ordinal).Select(a => (a.Key, a.Value.Digest));
 
-    /// <summary>The bytes of all envelopes.</summary>
+    /// <summary>The total size of all envelopes, in bytes.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The same number on every peer that has the same envelopes of the author; 0 for none.</summary>
+    /// <summary>
+    /// Returns an author's digest, or 0 if the author has no envelopes. Peers that have the same envelopes for the author get the same digest.
+    /// </summary>
     public ulong DigestOf(string author) => _authors.TryGetValue(author, out var known) ? known.Digest : 0;
 
-    /// <summary>The keys of an author's envelopes.</summary>
+    /// <summary>Returns the keys of an author's envelopes.</summary>
     public IReadOnlyCollection<ulong> KeysOf(string author) => _authors.TryGetValue(author, out var known) ? known.Uses.Keys : [];
 
-    /// <summary>The bytes of an author's envelopes.</summary>
+    /// <summary>Returns the total size of an author's envelopes, in bytes.</summary>
     public long BytesOf(string author) => _authors.TryGetValue(author, out var known) ? known.Bytes : 0;
 
-    /// <summary>Whether an envelope is kept.</summary>
+    /// <summary>Returns whether an envelope is stored.</summary>
     public bool Contains(ulong key) => _keys.Contains(key);
 
-    /// <summary>The outcomes that the envelope of an author and capability proves; 0 without one.</summary>
+    /// <summary>Returns the number of outcomes that an envelope proves for an author and capability, or 0 if there is no envelope.</summary>
     public ulong OutcomesOf(string author, string capability) =>
         _authors.TryGetValue(author, out var known) && known.Proofs.TryGetValue(capability, out var proof) ? proof.Outcomes : 0;
 
-    /// <summary>Records the envelope of sums that the model took as proven. Returns whether it is their proof from now on.</summary>
-    /// <param name="author">The author.</param>
-    /// <param name="capability">The capability.</param>
-    /// <param name="outcomes">In the sums.</param>
-    /// <param name="envelope">Its key and its size in bytes.</param>
-    /// <param name="same">Another envelope proved the very same sums already: the one with the greater key does.</param>
-    /// <param name="forgotten">The key of an envelope that proves nothing any more.</param>
+    /// <summary>Records the envelope for sums that the model accepted as proven. Returns whether the envelope is now their proof.</summary>
+    /// <param name="author">The author's peer id.</param>
+    /// <param name="capability">The capability id.</param>
+    /// <param name="outcomes">The number of outcomes in the sums.</param>
+    /// <param name="envelope">The envelope's key and size in bytes.</param>
+    /// <param name="same">Whether another envelope already proves identical sums. If so, the envelope with the greater key wins.</param>
+    /// <param name="forgotten">The key of an envelope that no longer proves any sums, or null if there is none.</param>
     public bool Put(string author, string capability, ulong outcomes, (ulong Key, int Bytes) envelope, bool same, out ulong? forgotten)
     {
         forgotten = null;
@@ -70,7 +72,7 @@ internal sealed class MatrixProofs
         return true;
     }
 
-    /// <summary>The model forgot sums: nothing proves them. Returns the key of an envelope that proves nothing any more.</summary>
+    /// <summary>Removes the proof of sums that the model evicted. Returns the key of an envelope that no longer proves any sums, or null.</summary>
     public ulong? Remove(string author, string capability)
     {
         if (!_authors.TryGetValue(author, out var known) || !known.Proofs.Remove(capability, out var proof))
@@ -108,7 +110,7 @@ internal sealed class MatrixProofs
 
         public long Bytes { get; private set; }
 
-        /// <summary>Whether it is the first use.</summary>
+        /// <summary>Adds a reference to an envelope. Returns whether it is the first reference.</summary>
         public bool Use(ulong key, int bytes)
         {
             var known = Uses.TryGetValue(key, out var use);
@@ -117,7 +119,7 @@ internal sealed class MatrixProofs
             return !known;
         }
 
-        /// <summary>Whether it was the last use.</summary>
+        /// <summary>Removes a reference to an envelope. Returns whether it was the last reference.</summary>
         public bool Release(ulong key, out int bytes)
         {
             (var uses, bytes) = Uses[key];

@@ -4,21 +4,21 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// What one author's outcomes of one capability add up to: per term of the queries, how often it went well and how often
-/// not. Immutable, whole numbers only; what is learnt is the same for the same outcomes in the same order.
+/// The aggregate of one author's outcomes for one capability: the number of successes and failures per query term. The type is immutable and uses only
+/// integers, so the same outcomes in the same order always produce the same sums.
 /// </summary>
 internal sealed class OutcomeSums
 {
-    /// <summary>Most distinct terms; outcomes beyond still count, on the terms that are there.</summary>
+    /// <summary>The maximum number of distinct terms. Once it is reached, new outcomes update only existing terms.</summary>
     public const int MaxTerms = 1024;
 
-    /// <summary>Most outcomes that are believed.</summary>
+    /// <summary>The maximum outcome count that is accepted.</summary>
     public const ulong MaxOutcomes = 1 << 30;
 
-    /// <summary>No outcome yet.</summary>
+    /// <summary>The sums with no outcomes.</summary>
     public static readonly OutcomeSums Empty = new(0, 0, [], [], []);
 
-    // What a capability takes beside its terms: its name, its places in trees and tables.
+    // The per-capability overhead beyond its terms: the name and the entries in trees and tables.
     private const int OwnSize = 32;
 
     private readonly uint[] _terms;
@@ -28,27 +28,27 @@ internal sealed class OutcomeSums
     private OutcomeSums(ulong outcomes, ulong good, uint[] terms, uint[] goodCounts, uint[] badCounts) =>
         (Outcomes, Good, _terms, _good, _bad) = (outcomes, good, terms, goodCounts, badCounts);
 
-    /// <summary>How many outcomes.</summary>
+    /// <summary>The total number of outcomes.</summary>
     public ulong Outcomes { get; }
 
-    /// <summary>How many of them were good.</summary>
+    /// <summary>The number of successful outcomes.</summary>
     public ulong Good { get; }
 
-    /// <summary>What these weigh in memory: a unit is a term; nothing when there is no outcome.</summary>
+    /// <summary>The approximate memory size, where one term is one unit. The size is 0 if there are no outcomes.</summary>
     public int Size => Outcomes == 0 ? 0 : OwnSize + _terms.Length;
 
-    /// <summary>The terms, ascending.</summary>
+    /// <summary>The term hashes, in ascending order.</summary>
     public ReadOnlySpan<uint> Terms => _terms;
 
-    /// <summary>Per term the good outcomes whose query had it.</summary>
+    /// <summary>For each term, the number of successful outcomes whose query contained it.</summary>
     public ReadOnlySpan<uint> GoodCounts => _good;
 
-    /// <summary>Per term the other outcomes whose query had it.</summary>
+    /// <summary>For each term, the number of failed outcomes whose query contained it.</summary>
     public ReadOnlySpan<uint> BadCounts => _bad;
 
-    /// <summary>With one more outcome.</summary>
-    /// <param name="terms">Of the query, ascending and distinct.</param>
-    /// <param name="good">Whether it was good.</param>
+    /// <summary>Returns the sums with one outcome added.</summary>
+    /// <param name="terms">The query's distinct terms, in ascending order.</param>
+    /// <param name="good">Whether the outcome was a success.</param>
     public OutcomeSums With(ReadOnlySpan<uint> terms, bool good)
     {
         if (Outcomes >= MaxOutcomes)
@@ -76,7 +76,7 @@ internal sealed class OutcomeSums
         return new OutcomeSums(Outcomes + 1, Good + (good ? 1UL : 0), [.. merged], [.. goods], [.. bads]);
     }
 
-    /// <summary>What came on top of earlier ones of the same author and capability; terms whose counts did not grow are left out.</summary>
+    /// <summary>Returns the difference from earlier sums of the same author and capability. Terms whose counts did not increase are omitted.</summary>
     public OutcomeSums Since(OutcomeSums before)
     {
         var (terms, goods, bads) = (new List<uint>(), new List<uint>(), new List<uint>());
@@ -96,15 +96,15 @@ internal sealed class OutcomeSums
     }
 
     /// <summary>
-    /// Over 0 when these replace others of the same author and capability: more outcomes do; of as many, the greater bytes. 0 for the very
-    /// same.
+    /// Compares sums of the same author and capability. Returns a positive value if these sums supersede the other sums, or 0 if both are identical. More
+    /// outcomes win, and ties are broken by comparing bytes.
     /// </summary>
     public int CompareTo(OutcomeSums other) =>
         ReferenceEquals(this, other) ? 0
         : Outcomes != other.Outcomes ? Outcomes.CompareTo(other.Outcomes)
         : ToWire("").ToByteArray().AsSpan().SequenceCompareTo(other.ToWire("").ToByteArray());
 
-    /// <summary>As they are gossiped and stored.</summary>
+    /// <summary>Converts the sums to the message that is gossiped and stored.</summary>
     public MatrixSums ToWire(string capability) =>
         new()
         {
@@ -116,7 +116,7 @@ internal sealed class OutcomeSums
             BadCounts = { _bad },
         };
 
-    /// <summary>What came from anywhere; null when it contradicts itself or is over a limit.</summary>
+    /// <summary>Parses untrusted sums. Returns null if they are inconsistent or exceed a limit.</summary>
     public static OutcomeSums? FromWire(MatrixSums wire)
     {
         var bad = wire.Outcomes - wire.Good;

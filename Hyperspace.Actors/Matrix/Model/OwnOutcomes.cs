@@ -4,37 +4,37 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Matrix.Model;
 
-/// <summary>An outcome that this peer had itself.</summary>
-/// <param name="Capability">What was used.</param>
-/// <param name="Terms">Of the query.</param>
-/// <param name="Good">How it went.</param>
+/// <summary>An outcome that this peer observed itself.</summary>
+/// <param name="Capability">The id of the capability that was used.</param>
+/// <param name="Terms">The query's terms.</param>
+/// <param name="Good">Whether the outcome was a success.</param>
 internal sealed record OwnOutcome(string Capability, ImmutableArray<uint> Terms, bool Good);
 
-/// <summary>This peer's latest outcomes, against which other authors are evaluated: would their outcomes have predicted these? Immutable and pure.</summary>
+/// <summary>An immutable window of this peer's latest outcomes. Other authors are evaluated by how well their outcomes would have predicted these.</summary>
 internal sealed record OwnOutcomes
 {
-    /// <summary>So many are kept.</summary>
+    /// <summary>The maximum number of outcomes to retain.</summary>
     public const int Capacity = 512;
 
-    // Bounds how much one tool counts that fails again and again.
+    // Limits the influence of a single tool that fails repeatedly.
     private const int MaxPerCapability = 8;
     private const int RecentCount = 64;
 
     /// <summary>The outcomes, oldest first.</summary>
     public ImmutableQueue<OwnOutcome> All { get; private init; } = [];
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of retained outcomes.</summary>
     public int Count { get; private init; }
 
-    /// <summary>With one more; the oldest goes when there are too many.</summary>
+    /// <summary>Returns the window with an outcome added, evicting the oldest outcome if the window is full.</summary>
     public OwnOutcomes With(OwnOutcome outcome) =>
         Count < Capacity
             ? new OwnOutcomes { All = All.Enqueue(outcome), Count = Count + 1 }
             : new OwnOutcomes { All = All.Dequeue().Enqueue(outcome), Count = Count };
 
     /// <summary>
-    /// Whether a new outcome is useful to evaluate others: not when the same query had the same outcome before, nor when many of the latest outcomes
-    /// were of the same capability.
+    /// Returns whether a new outcome is useful for evaluating other authors. An outcome is not useful if the same query already had the same outcome, or if
+    /// many recent outcomes concern the same capability.
     /// </summary>
     public bool IsInformative(OwnOutcome outcome)
     {
@@ -44,13 +44,13 @@ internal sealed record OwnOutcomes
     }
 
     /// <summary>
-    /// How often each other author's sums agree with these outcomes, and how often they disagree. Authors without comparable sums are left out. Each
-    /// query counts once, and each capability at most eight times.
+    /// Counts how often each other author's sums agree and disagree with the local outcomes. Authors without comparable sums are omitted. Each query counts
+    /// once, and each capability counts at most eight times.
     /// </summary>
-    /// <param name="model">The authors' sums.</param>
-    /// <param name="self">This peer, which is left out.</param>
-    /// <param name="rarity">The weight of a term.</param>
-    /// <param name="since">By author and capability, the earlier sums, which are subtracted; null: none.</param>
+    /// <param name="model">The model that holds the authors' sums.</param>
+    /// <param name="self">The id of this peer, which is excluded.</param>
+    /// <param name="rarity">Returns the weight of a term.</param>
+    /// <param name="since">Returns the earlier sums to subtract for an author and capability, or null to use the full sums.</param>
     public IReadOnlyList<Replay> Replay(MatrixModel model, string self, Func<uint, double> rarity, Func<string, string, OutcomeSums>? since = null)
     {
         var found = new List<Replay>();
@@ -87,7 +87,7 @@ internal sealed record OwnOutcomes
         return found;
     }
 
-    /// <summary>The outcome that sums predict for a query; null when they have none of its terms, or are undecided.</summary>
+    /// <summary>Predicts the outcome of a query from sums. Returns null if the sums contain none of the query's terms or are evenly balanced.</summary>
     public static bool? Predict(OutcomeSums sums, ReadOnlySpan<uint> terms, Func<uint, double> rarity)
     {
         var balance = 0.0;

@@ -1,10 +1,10 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Counts the capabilities of each provider. When the index is full, the provider with most capabilities loses one to a provider with fewer. This
-/// peer's own capabilities are never evicted.
+/// Counts the capabilities of each provider for fair eviction. When the index is full, the provider with the most capabilities loses one to a provider with
+/// fewer. This peer's own capabilities are never evicted.
 /// </summary>
-/// <param name="self">This peer.</param>
+/// <param name="self">The id of this peer.</param>
 internal sealed class ProviderShares(string self)
 {
     private readonly Dictionary<string, SortedSet<string>> _ids = new(StringComparer.Ordinal);
@@ -12,10 +12,10 @@ internal sealed class ProviderShares(string self)
         Comparer<(int Count, string Provider)>.Create((a, b) => a.Count != b.Count ? a.Count.CompareTo(b.Count) : string.CompareOrdinal(a.Provider, b.Provider))
     );
 
-    /// <summary>The ids of a provider's capabilities, ordinal.</summary>
+    /// <summary>Returns the ids of a provider's capabilities, in ordinal order.</summary>
     public IReadOnlyCollection<string> Of(string provider) => _ids.TryGetValue(provider, out var ids) ? ids : [];
 
-    /// <summary>A capability came in.</summary>
+    /// <summary>Records that a capability was added.</summary>
     public void Add(string id)
     {
         var provider = ProviderOf(id);
@@ -27,7 +27,7 @@ internal sealed class ProviderShares(string self)
         Count(provider, ids.Count, ids.Add(id) ? 1 : 0);
     }
 
-    /// <summary>A capability is gone.</summary>
+    /// <summary>Records that a capability was removed.</summary>
     public void Remove(string id)
     {
         var provider = ProviderOf(id);
@@ -42,10 +42,10 @@ internal sealed class ProviderShares(string self)
     }
 
     /// <summary>
-    /// The capability that is evicted for a new one; null: none. Its provider keeps at least as many as the new one's, so that two renewed records do
-    /// not evict each other in turn.
+    /// Returns the capability to evict for a new capability, or null if nothing can be evicted. The provider that loses an entry must keep at least as many as
+    /// the new capability's provider, so that two renewed records do not keep evicting each other.
     /// </summary>
-    /// <param name="id">The new one.</param>
+    /// <param name="id">The id of the new capability.</param>
     public string? EvictedFor(string id)
     {
         var provider = ProviderOf(id);

@@ -1,16 +1,16 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Keeps earlier sums of each author, so that its recent outcomes can be evaluated alone. When they take too much memory, the largest are dropped.
-/// For one thread at a time; not kept over restarts.
+/// Retains checkpoints of each author's sums, so that the author's recent outcomes can be evaluated separately. The largest checkpoints are dropped when they
+/// use too much memory. Checkpoints are not persisted. This type is not thread-safe.
 /// </summary>
-/// <param name="most">Most that the old sums may weigh, see <see cref="OutcomeSums.Size"/>.</param>
+/// <param name="most">The maximum total size of the checkpoints, in the units of <see cref="OutcomeSums.Size"/>.</param>
 internal sealed class RecentSums(long most = RecentSums.MaxSize)
 {
-    /// <summary>So many outcomes of an author are recent, and up to twice as many.</summary>
+    /// <summary>The number of an author's outcomes between checkpoints. Between one and two times this many outcomes count as recent.</summary>
     public const ulong Window = 64;
 
-    // Old sums are kept in memory beside the current ones.
+    // Checkpoints are held in memory in addition to the current sums.
     private const long MaxSize = 4_000_000;
 
     private static readonly Past Nothing = new(0, new Dictionary<string, OutcomeSums>(), 0);
@@ -18,10 +18,10 @@ internal sealed class RecentSums(long most = RecentSums.MaxSize)
 
     private sealed record Past(ulong Outcomes, IReadOnlyDictionary<string, OutcomeSums> Sums, long Size);
 
-    /// <summary>What the old sums weigh.</summary>
+    /// <summary>The total size of the checkpoints.</summary>
     public long Size { get; private set; }
 
-    /// <summary>Looks at how far the authors have come.</summary>
+    /// <summary>Takes a new checkpoint for each author that has advanced by a full window, and drops the checkpoints of removed authors.</summary>
     public void Update(MatrixModel model)
     {
         foreach (var gone in _authors.Keys.Where(a => model.OutcomesOf(a) == 0).ToList())
@@ -35,7 +35,7 @@ internal sealed class RecentSums(long most = RecentSums.MaxSize)
             var outcomes = model.OutcomesOf(author);
             if (!_authors.TryGetValue(author, out var past))
             {
-                // At first all outcomes are recent: there are no earlier sums to compare with.
+                // Initially all outcomes are recent, because there is no checkpoint to compare with.
                 _authors[author] = (Nothing, Nothing);
             }
             else if (outcomes >= past.Later.Outcomes + Window)
@@ -48,14 +48,14 @@ internal sealed class RecentSums(long most = RecentSums.MaxSize)
 
         while (Size > most)
         {
-            // The number of outcomes stays, so that its sums are not copied again before it has as many more.
+            // Keep the outcome count, so that the author's sums are not copied again until another window has passed.
             var heaviest = _authors.Keys.MaxBy(SizeOf)!;
             Size -= SizeOf(heaviest);
             _authors[heaviest] = (Nothing, Nothing with { Outcomes = _authors[heaviest].Later.Outcomes });
         }
     }
 
-    /// <summary>The earlier sums of an author and capability; empty when there are none.</summary>
+    /// <summary>Returns the checkpointed sums for an author and capability, or empty sums if there are none.</summary>
     public OutcomeSums Before(string author, string capability) =>
         _authors.TryGetValue(author, out var past) ? past.Earlier.Sums.GetValueOrDefault(capability, OutcomeSums.Empty) : OutcomeSums.Empty;
 

@@ -1,18 +1,18 @@
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Keys of envelopes that are not kept here, and need not be requested at each sync. Bounded, and forgotten after a while, since there may be room by
-/// then. For one thread at a time.
+/// The keys of envelopes that this peer rejected, so that they are not requested in every sync. The set is bounded, and keys expire because capacity may become
+/// available later. This type is not thread-safe.
 /// </summary>
 internal sealed class RejectedKeys
 {
-    /// <summary>So many of the latest are remembered, and up to twice as many.</summary>
+    /// <summary>The number of keys per generation. Two generations are retained.</summary>
     public const int Capacity = 32768;
 
     private HashSet<ulong> _earlier = [];
     private HashSet<ulong> _latest = [];
 
-    /// <summary>Remembers a key.</summary>
+    /// <summary>Adds a rejected key.</summary>
     public void Add(ulong key)
     {
         if (_latest.Count >= Capacity)
@@ -23,9 +23,9 @@ internal sealed class RejectedKeys
         _latest.Add(key);
     }
 
-    /// <summary>Whether a key is remembered.</summary>
+    /// <summary>Returns whether a key was recently rejected.</summary>
     public bool Contains(ulong key) => _latest.Contains(key) || _earlier.Contains(key);
 
-    /// <summary>Forgets the earlier half.</summary>
+    /// <summary>Discards the older generation of keys and starts a new generation.</summary>
     public void Age() => (_earlier, _latest) = (_latest, []);
 }

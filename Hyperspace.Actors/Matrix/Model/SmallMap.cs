@@ -3,14 +3,14 @@ using System.Collections;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// A map for millions of instances most of which hold one entry: that one is inline, a few are in an array, many are hashed. In no
-/// order. Not for several threads.
+/// An unordered map optimized for millions of instances that mostly hold one entry. The first entry is stored inline, a few more in an array, and larger maps
+/// in a dictionary. This type is not thread-safe.
 /// </summary>
 internal sealed class SmallMap<TKey, TValue> : IEnumerable<KeyValuePair<TKey, TValue>>
     where TKey : class
     where TValue : struct
 {
-    // Beyond so many a search from end to end costs more than a hash.
+    // Above this size, a linear search is slower than hashing.
     private const int MaxInline = 8;
 
     private TKey? _key;
@@ -18,10 +18,10 @@ internal sealed class SmallMap<TKey, TValue> : IEnumerable<KeyValuePair<TKey, TV
     private KeyValuePair<TKey, TValue>[]? _few;
     private Dictionary<TKey, TValue>? _many;
 
-    /// <summary>How many entries there are.</summary>
+    /// <summary>The number of entries.</summary>
     public int Count => _many?.Count ?? ((_key is null ? 0 : 1) + (_few?.Length ?? 0));
 
-    /// <summary>The value of a key; its default when there is none.</summary>
+    /// <summary>Returns the value for a key, or the default value if the key is not present.</summary>
     public TValue GetValueOrDefault(TKey key) =>
         _many is not null ? _many.GetValueOrDefault(key)
         : key.Equals(_key) ? _value
@@ -54,7 +54,7 @@ internal sealed class SmallMap<TKey, TValue> : IEnumerable<KeyValuePair<TKey, TV
         }
     }
 
-    /// <summary>Removes a key, if it is there.</summary>
+    /// <summary>Removes a key if it is present.</summary>
     public void Remove(TKey key)
     {
         if (_many is not null)
@@ -63,7 +63,7 @@ internal sealed class SmallMap<TKey, TValue> : IEnumerable<KeyValuePair<TKey, TV
         }
         else if (key.Equals(_key))
         {
-            // The last of the few takes the place inline: it is empty only when there is none.
+            // Move the last array entry inline, so that the inline slot is empty only when the map is empty.
             (_key, _value) = _few is [.., var last] ? (last.Key, last.Value) : (null, default);
             _few = _few is { Length: > 1 } ? _few[..^1] : null;
         }

@@ -10,28 +10,29 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// Every capability that this peer knows, and the two rankers over their descriptions: BM25 (SQLite's FTS5) and character n-grams. In memory it holds
-/// an id and a vector per capability; texts stay in the file.
+/// The search index of all capabilities known to this peer, with two rankers over their descriptions: BM25 (SQLite FTS5) and character n-grams. Only an id and
+/// a vector per capability are held in memory. The texts stay in the store.
 /// </summary>
 internal sealed partial class CapabilityIndex
 {
-    /// <summary>Most capabilities; further ones are taken in only in place of those of the provider that has most.</summary>
+    /// <summary>The maximum number of capabilities. Beyond this limit, a new capability can only replace one from the provider that has the most.</summary>
     public const int MaxCapabilities = 1 << 17;
 
-    /// <summary>Most hits of a ranker.</summary>
+    /// <summary>The maximum number of hits that one ranker returns.</summary>
     public const int MaxHits = 200;
 
-    // Beyond this many capabilities that have one of the query's words, its commoner words only rank and do not find, as long as there are hits enough.
+    // Once the query's rarer words match this many capabilities, its more common words are used only for ranking, provided there are enough hits.
     private const int MaxMatches = 1500;
 
-    // Words that more than a quarter or 10,000 have (it takes about 2 ms to score a thousand) neither find nor rank while the query has others.
+    // Words that occur in more than a quarter of all capabilities, or in more than 10,000, are ignored if the query has other words. Scoring 1,000 matches
+    // takes about 2 ms.
     private const int CommonShare = 4;
     private const int MaxCommon = 10_000;
 
-    // Texts that share no word have a cosine about 0 ± 0.05; below this nothing is alike.
+    // Texts with no words in common have a cosine of about 0 ± 0.05. Cosines below this threshold are treated as noise.
     private const double MinCosine = 0.15;
 
-    // Peers renew what they offer each minute. After a restart a capability may be forgotten by this much too early.
+    // Peers renew their offers every minute, and not every renewal is persisted. After a restart, a capability may expire up to this much too early.
     private const long UnwrittenRenewalMs = 5 * 60 * 1000;
 
     private readonly MatrixStore _store;
@@ -41,17 +42,17 @@ internal sealed partial class CapabilityIndex
     private readonly List<long> _expires = [];
     private readonly List<long> _writtenExpires = [];
 
-    // Of the texts, so that a renewal needs no look into the file; 0 after a restart.
+    // Hashes of the texts, so that a renewal needs no database read. They are 0 after a restart.
     private readonly List<UInt128> _digests = [];
     private readonly Stack<int> _free = new();
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _documents = new(StringComparer.Ordinal);
     private sbyte[] _vectors = [];
 
-    /// <summary>Reads what the store holds.</summary>
-    /// <param name="store">The file.</param>
-    /// <param name="self">This peer, for whose own capabilities there is always room.</param>
-    /// <param name="capacity">Most capabilities.</param>
+    /// <summary>Loads the index from a store.</summary>
+    /// <param name="store">The backing store.</param>
+    /// <param name="self">The id of this peer, whose own capabilities are always accepted.</param>
+    /// <param name="capacity">The maximum number of capabilities.</param>
     public CapabilityIndex(MatrixStore store, string self = "", int capacity = MaxCapabilities)
     {
         (_store, _capacity, _shares) = (store, capacity, new ProviderShares(self));
@@ -78,16 +79,19 @@ internal sealed partial class CapabilityIndex
         }
     }
 
-    /// <summary>A capability was forgotten, or is about to be replaced.</summary>
+    /// <summary>Raised when a capability is removed or is about to be replaced.</summary>
     public event Action<string>? Removed;
 
-    /// <summary>The ids of all, in no order.</summary>
+    /// <summary>The ids of all capabilities, in no particular order.</summary>
     public IReadOnlyCollection<string> Ids => _numbers.Keys;
 
-    /// <summary>How many capabilities are known.</summary>
+    /// <summary>The number of known capabilities.</summary>
     public int Count => _numbers.Count;
 
-    /// <summary>Has a connection keep the full-text index as <see cref="Put"/> and <see cref="Remove"/> do, when it is given rows of capabilities.</summary>
+    /// <summary>
+    /// Adds triggers to a connection so that inserting or deleting capability rows directly updates the full-text index, as <see cref="Put"/> and
+    /// <see cref="Remove"/> do.
+    /// </summary>
     public static void KeepWords(SqliteConnection file)
     {
         file.CreateFunction("words_of", (string text, string tags) => string.Join(' ', MatrixTerms.Words(Spaced($"{text} {tags}"))));
@@ -101,9 +105,9 @@ internal sealed partial class CapabilityIndex
         );
     }
 
-    /// <summary>Takes a capability in, or replaces what was known under its id. False when there is no room.</summary>
-    /// <param name="capability">The capability.</param>
-    /// <param name="expiresMs">When it is forgotten unless it is renewed, Unix time in ms.</param>
+    /// <summary>Adds a capability, or replaces the entry with the same id. Returns false if the index is full.</summary>
+    /// <param name="capability">The capability to add.</param>
+    /// <param name="expiresMs">The time at which the capability expires unless it is renewed, in Unix milliseconds.</param>
     public bool Put(Capability capability, long expiresMs)
     {
         var tags = string.Join(' ', capability.Tags);
@@ -173,7 +177,7 @@ internal sealed partial class CapabilityIndex
         return true;
     }
 
-    /// <summary>Forgets a capability, if it is known.</summary>
+    /// <summary>Removes a capability if it is present.</summary>
     public void Remove(string id)
     {
         if (!_numbers.TryGetValue(id, out var number))
@@ -193,7 +197,7 @@ internal sealed partial class CapabilityIndex
         _store.Write("DELETE FROM words WHERE rowid = $number", ("$number", number));
         _store.Write("DELETE FROM capabilities WHERE number = $number", ("$number", number));
 
-        // Also while no embedder runs: a later one would take the vector for that of what then has this id.
+        // Delete the embedding even if no embedder is running. A later embedder would otherwise reuse it for a different capability with the same id.
         _store.Write("DELETE FROM embeddings WHERE id = $id", ("$id", id));
         _shares.Remove(id);
         _numbers.Remove(id);
@@ -203,7 +207,7 @@ internal sealed partial class CapabilityIndex
         Removed?.Invoke(id);
     }
 
-    /// <summary>Forgets what has expired.</summary>
+    /// <summary>Removes all expired capabilities.</summary>
     public void Expire(long nowMs)
     {
         foreach (var id in _numbers.Where(n => _expires[n.Value] < nowMs).Select(n => n.Key).ToList())
@@ -212,13 +216,13 @@ internal sealed partial class CapabilityIndex
         }
     }
 
-    /// <summary>The ids of one peer's capabilities.</summary>
+    /// <summary>Returns the ids of one peer's capabilities.</summary>
     public IReadOnlyCollection<string> OfPeer(string peerId) => _shares.Of(peerId);
 
-    /// <summary>Whether it is known.</summary>
+    /// <summary>Returns whether a capability is in the index.</summary>
     public bool Contains(string id) => _numbers.ContainsKey(id);
 
-    /// <summary>A capability with its texts.</summary>
+    /// <summary>Loads a capability with its texts, or returns null if it is not in the index.</summary>
     public Capability? Find(string id)
     {
         if (!_numbers.TryGetValue(id, out var number))
@@ -239,7 +243,7 @@ internal sealed partial class CapabilityIndex
             : null;
     }
 
-    /// <summary>BM25 over names, descriptions and tags: the best hits, best first; scores above 0, of no scale.</summary>
+    /// <summary>Searches names, descriptions and tags with BM25 and returns the top hits, best first. Scores are positive and not normalized.</summary>
     public IReadOnlyList<Scored> Lexical(string query)
     {
         var words = MatrixTerms
@@ -272,7 +276,7 @@ internal sealed partial class CapabilityIndex
         return hits;
     }
 
-    /// <summary>The capabilities whose character n-grams are most alike, best first; scores are cosines.</summary>
+    /// <summary>Returns the capabilities with the most similar character n-grams, best first. Scores are cosine similarities.</summary>
     public IReadOnlyList<Scored> Similar(string query)
     {
         var wanted = CharVectors.Of(Spaced(query));
@@ -304,10 +308,10 @@ internal sealed partial class CapabilityIndex
         ];
     }
 
-    /// <summary>A text with the parts of its camelCase and snake_case names as words of their own.</summary>
+    /// <summary>Splits the camelCase and snake_case identifiers in a string into separate words.</summary>
     internal static string Spaced(string text) => Joint().Replace(text, " ");
 
-    // The capabilities that have one of the first so many words, ranked by all of them.
+    // Retrieves the capabilities that contain any of the leading words, and ranks them by all words.
     private List<Scored> Matches(List<string> words, int finding)
     {
         var (found, ranked) = (AnyOf(words.Take(finding)), AnyOf(words));

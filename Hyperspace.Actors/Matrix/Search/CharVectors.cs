@@ -5,21 +5,21 @@ using System.Runtime.InteropServices;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// A text as a unit vector of its words' character 3- to 5-grams, hashed into <see cref="Dimensions"/> signed places (random
-/// indexing), in bytes. Finds what words miss: other inflections, compounds, misspellings. Pure.
+/// Encodes text as a byte-quantized unit vector of character 3- to 5-grams, hashed into <see cref="Dimensions"/> signed components (random indexing). These
+/// vectors match inflections, compounds and misspellings that keyword search misses.
 /// </summary>
 internal static class CharVectors
 {
-    /// <summary>Places of a vector: one byte each.</summary>
+    /// <summary>The number of components in a vector. Each component is one byte.</summary>
     public const int Dimensions = 512;
 
-    // Each gram goes to two places, so that two grams rarely collide in both.
+    // Each n-gram is hashed to two components, so two n-grams rarely collide in both.
     private const int Places = 2;
 
-    // A unit vector's places hold about ±1/√512; this spreads them over a byte and cuts only outliers.
+    // The components of a unit vector are about ±1/√512. This factor spreads them over the byte range and clips only outliers.
     private const float Scale = 480;
 
-    /// <summary>The vector of a text; all zero when it has no words.</summary>
+    /// <summary>Returns the vector of a string, or a zero vector if the string has no words.</summary>
     public static sbyte[] Of(string text)
     {
         var grams = new Dictionary<uint, int>();
@@ -60,10 +60,10 @@ internal static class CharVectors
         return vector;
     }
 
-    /// <summary>The cosine of two vectors, −1 to 1, to the precision of bytes.</summary>
+    /// <summary>Returns the cosine similarity of two vectors, from −1 to 1, at byte precision.</summary>
     public static double Cosine(ReadOnlySpan<sbyte> a, ReadOnlySpan<sbyte> b) => Dot(a, b) / (Scale * (double)Scale);
 
-    // Two products of bytes fit a short, so they are summed there before they are widened.
+    // The sum of two byte products fits in a short, so add them before widening to int.
     private static int Dot(ReadOnlySpan<sbyte> a, ReadOnlySpan<sbyte> b)
     {
         var left = MemoryMarshal.Cast<sbyte, Vector<sbyte>>(a);

@@ -2,50 +2,50 @@ using System.Collections.Immutable;
 
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>The weights of the rankers; the description's weight is 1.</summary>
-/// <param name="Learned">Of what was learnt of use.</param>
-/// <param name="Embedded">Of the embedder's vectors, if there are any.</param>
+/// <summary>The weights of the rankers, relative to a weight of 1 for the description score.</summary>
+/// <param name="Learned">The weight of the score learned from outcomes.</param>
+/// <param name="Embedded">The weight of the embedding score, if an embedder is available.</param>
 internal readonly record struct Mixture(double Learned, double Embedded);
 
 /// <summary>
-/// Chooses the mixture by validated accuracy: before an outcome is learnt, each mixture is asked where it would have ranked the capability, and earns
-/// credit in whole numbers. Equal weights for all rankers throttle the outcomes (on ToolE .63 instead of .85 nDCG@10 with 5,000 outcomes); trusting
-/// it blindly ruins the first searches. Immutable and pure.
+/// Selects the ranker mixture by measured accuracy. Before an outcome is recorded, each mixture earns integer credit according to the rank that it would have
+/// given the capability. Equal weights for all rankers would underuse outcomes (nDCG@10 on ToolE with 5,000 outcomes is 0.63 instead of 0.85), while always
+/// trusting outcomes would degrade the first searches. This type is immutable.
 /// </summary>
 internal sealed record Fusion
 {
-    /// <summary>The mixtures to choose from; the first ones need no embedder.</summary>
+    /// <summary>The candidate mixtures. The mixtures that need no embedder come first.</summary>
     public static readonly ImmutableArray<Mixture> Mixtures =
     [
         .. from embedded in (double[])[0, 0.5, 1, 2, 4] from learned in (double[])[0, 8, 16, 32, 64, 128] select new Mixture(learned, embedded),
     ];
 
-    /// <summary>How many of the mixtures need no embedder.</summary>
+    /// <summary>The number of mixtures that need no embedder.</summary>
     public const int Plain = 6;
 
-    /// <summary>What the first choice among equals is worth: as many outcomes have to speak for another.</summary>
+    /// <summary>The initial credit of the default mixtures. Another mixture must earn this much more from outcomes to be selected.</summary>
     private const long Start = 20000;
 
     private const long FirstPlace = 1000;
 
-    // After a bad outcome it is unknown whether another choice would have been right; sometimes it would.
+    // The credit for not ranking a failed capability first. The credit is small because another choice would only sometimes have succeeded.
     private const long OtherThanBad = 100;
 
-    // Then all credits are halved, so that the last few hundred outcomes decide.
+    // All credits are halved after this many trials, so that the last few hundred outcomes dominate.
     private const int Memory = 512;
 
-    /// <summary>Before anything was validated.</summary>
+    /// <summary>The state before any outcome has been evaluated.</summary>
     public static readonly Fusion Untried = new(ImmutableArray.Create(new long[Mixtures.Length]).SetItem(3, Start).SetItem(Plain + Plain + 3, Start), 0);
 
     private Fusion(ImmutableArray<long> credits, int trials) => (Credits, Trials) = (credits, trials);
 
-    /// <summary>What each mixture has earned.</summary>
+    /// <summary>The credit that each mixture has earned.</summary>
     public ImmutableArray<long> Credits { get; }
 
-    /// <summary>Outcomes since the credits were halved.</summary>
+    /// <summary>The number of outcomes since the credits were last halved.</summary>
     public int Trials { get; }
 
-    /// <summary>The mixture that has earned most, the first among equals.</summary>
+    /// <summary>Returns the mixture with the most credit. Ties go to the earlier mixture.</summary>
     public Mixture Best(bool withEmbedder)
     {
         var best = withEmbedder ? Plain : 0;
@@ -57,9 +57,11 @@ internal sealed record Fusion
         return Mixtures[best];
     }
 
-    /// <summary>After an outcome.</summary>
-    /// <param name="ranks">Where each mixture ranked the capability, from 1 on; 0: nowhere. Mixtures that were not asked are missing at the end.</param>
-    /// <param name="good">Whether it was the right one.</param>
+    /// <summary>Returns the state after crediting one outcome.</summary>
+    /// <param name="ranks">
+    /// The 1-based rank that each mixture gave the capability, or 0 if it was not ranked. Mixtures that were not evaluated are omitted from the end.
+    /// </param>
+    /// <param name="good">Whether the capability was the right choice.</param>
     public Fusion With(IReadOnlyList<int> ranks, bool good)
     {
         var halved = Trials + 1 >= Memory;
@@ -77,7 +79,7 @@ internal sealed record Fusion
         return new Fusion(credits.MoveToImmutable(), halved ? 0 : Trials + 1);
     }
 
-    /// <summary>Restores stored credits; invalid ones are replaced by the initial state.</summary>
+    /// <summary>Restores stored credits. Returns the initial state if they are invalid.</summary>
     public static Fusion Of(IReadOnlyList<long> credits, int trials) =>
         credits.Count == Mixtures.Length && credits.All(c => c >= 0) && trials is >= 0 and < Memory ? new Fusion([.. credits], trials) : Untried;
 }

@@ -2,40 +2,40 @@ using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>The scores of one capability by each ranker.</summary>
-/// <param name="Capability">Its id.</param>
-/// <param name="Lexical">BM25, 1 for the best hit.</param>
-/// <param name="Similar">Of character n-grams, 1 for the best hit.</param>
-/// <param name="Embedded">Of the embedder's vectors, 1 for the best hit; 0 without an embedder.</param>
-/// <param name="Learned">Of use, at most 1.</param>
+/// <summary>The score that each ranker gave one capability.</summary>
+/// <param name="Capability">The capability id.</param>
+/// <param name="Lexical">The BM25 score, normalized to 1 for the best hit.</param>
+/// <param name="Similar">The character n-gram score, normalized to 1 for the best hit.</param>
+/// <param name="Embedded">The embedding score, normalized to 1 for the best hit, or 0 without an embedder.</param>
+/// <param name="Learned">The score learned from outcomes, at most 1.</param>
 internal readonly record struct RankerScores(string Capability, double Lexical, double Similar, double Embedded, double Learned)
 {
-    // n-grams add little where words meet, and all where they don't.
+    // N-grams add little when keywords match, but are the only signal when they do not.
     private const double Words = 0.7;
 
-    /// <summary>By the capability's description, 0 to 1.</summary>
+    /// <summary>The combined keyword and n-gram score of the capability's description, from 0 to 1.</summary>
     public double Described => (Words * Lexical) + ((1 - Words) * Similar);
 
-    /// <summary>The weighted sum of all scores; without a scale.</summary>
+    /// <summary>Returns the weighted sum of all scores. The result is not normalized.</summary>
     public double Mixed(Mixture mixture) => Described + (mixture.Embedded * Embedded) + (mixture.Learned * Learned);
 }
 
-/// <summary>Ranks capabilities by all rankers: hybrid retrieval over descriptions, re-ranked by the outcomes of their use.</summary>
+/// <summary>Ranks capabilities with all rankers, using hybrid retrieval over descriptions and re-ranking by usage outcomes.</summary>
 internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
 {
-    // One good outcome of the very same query has 0.04 to 0.1 of the highest score for outcomes, which is proof enough.
+    // One success on the identical query scores 0.04 to 0.1 of the maximum outcome score, and should count as sufficient evidence.
     private const double ProofOfUse = 12;
 
-    // Embeddings of unrelated texts have a cosine above 0. A capability counts as near only when it exceeds the usual cosine by this share of the
-    // rest.
+    // Embeddings of unrelated texts have a cosine above 0. A capability counts as similar only if it exceeds the baseline cosine by this fraction of the
+    // remaining range.
     private const double ChanceSimilarity = 0.2;
 
-    // So many capabilities that a model finds not near at all: the only one that is known may be the right one.
+    // The number of imaginary unrelated capabilities added to the baseline, so that the only known capability can still be a match.
     private const int Far = 2;
 
-    /// <summary>Every candidate of any ranker, in no order.</summary>
-    /// <param name="query">What is to be done.</param>
-    /// <param name="embedded">The embedder's hits with cosines, best first; empty without one.</param>
+    /// <summary>Returns the candidates from all rankers, in no particular order.</summary>
+    /// <param name="query">The search query.</param>
+    /// <param name="embedded">The embedder's hits with their cosines, best first, or an empty list without an embedder.</param>
     public IReadOnlyList<RankerScores> Candidates(string query, IReadOnlyList<Scored> embedded) =>
         Join(
             index.Lexical(query),
@@ -44,7 +44,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
             [.. learned.Rank(MatrixTerms.Of(CapabilityIndex.Spaced(query))).Where(s => index.Contains(s.Capability))]
         );
 
-    /// <summary>The rankers' results, joined by capability; pure.</summary>
+    /// <summary>Joins the rankers' results by capability.</summary>
     public static IReadOnlyList<RankerScores> Join(
         IReadOnlyList<Scored> lexical,
         IReadOnlyList<Scored> alike,
@@ -70,7 +70,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         }
     }
 
-    /// <summary>The candidates of a mixture, best first, equal ones by id; those that only failed are left out.</summary>
+    /// <summary>Sorts candidates by their score under a mixture, best first, with ties broken by id. Candidates without a positive score are omitted.</summary>
     public static IReadOnlyList<RankerScores> Order(IReadOnlyList<RankerScores> candidates, Mixture mixture) =>
         [
             .. candidates
@@ -81,7 +81,10 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
                 .Select(c => c.Scores),
         ];
 
-    /// <summary>Where each mixture would rank a capability, from 1 on; 0: nowhere. For <see cref="Fusion.With"/>.</summary>
+    /// <summary>
+    /// Returns the 1-based rank that each mixture would give a capability, or 0 if it would not be ranked. The result is the input to
+    /// <see cref="Fusion.With"/>.
+    /// </summary>
     public static IReadOnlyList<int> Ranks(IReadOnlyList<RankerScores> candidates, string capability, bool withEmbedder)
     {
         var ranks = new int[withEmbedder ? Fusion.Mixtures.Length : Fusion.Plain];
@@ -104,7 +107,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         return ranks;
     }
 
-    /// <summary>The best hits, with their texts. What only resembles the query by the chance of its letters is none.</summary>
+    /// <summary>Returns the best hits with their texts. Candidates that match only through coincidental n-gram overlap are excluded.</summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, Mixture mixture, IReadOnlyList<Scored> embedded)
     {
         var ordered = Order(Candidates(query, embedded), mixture);
@@ -135,7 +138,7 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         return hits;
     }
 
-    /// <summary>The scores of every hit.</summary>
+    /// <summary>Returns the scores of all hits, by capability id.</summary>
     public IReadOnlyDictionary<string, MatrixMessages.Match> Scores(string query, Mixture mixture, IReadOnlyList<Scored> embedded)
     {
         var ordered = Order(Candidates(query, embedded), mixture);
@@ -154,13 +157,13 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         return Math.Round(Math.Clamp(Math.Max(used, (nearer - ChanceSimilarity) / (1 - ChanceSimilarity)), 0, 1), 6);
     }
 
-    /// <summary>The cosine of the nearest capability, and how near to the query a model finds texts that have nothing to do with it.</summary>
+    /// <summary>Returns the cosine of the nearest capability and the baseline cosine between the query and unrelated texts.</summary>
     private static (double Nearest, double Usual) ChanceOf(IReadOnlyList<Scored> embedded) =>
         embedded.Count == 0
             ? (0, 1)
             : (embedded[0].Score, embedded.Count < CapabilityIndex.MaxHits ? embedded.Sum(s => s.Score) / (embedded.Count + Far) : embedded[^1].Score);
 
-    // What fits perfectly by its own words has 1; what was learnt takes the best further, and that is 1 then.
+    // A perfect description match scores 1. If outcomes raise the best hit above 1, all scores are rescaled so that it scores 1.
     private static double MostOf(IReadOnlyList<RankerScores> ordered, Mixture mixture) => ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Mixed(mixture));
 
     private static double Shown(double mixed, double most) => Math.Max(0.000001, Math.Round(mixed / most, 6));
@@ -170,35 +173,35 @@ internal sealed class MatrixRanker(CapabilityIndex index, OutcomeRanker learned)
         List<string> reasons = [];
         if (mixture.Learned * scores.Learned > scores.Described)
         {
-            reasons.Add($"it served such queries well ({Share(scores.Learned)} of the best that is possible)");
+            reasons.Add($"performed well on similar queries ({Share(scores.Learned)} of the maximum score)");
         }
         else if (scores.Learned > 0)
         {
-            reasons.Add("it has served such queries");
+            reasons.Add("succeeded on similar queries");
         }
 
         if (scores.Lexical > 0)
         {
-            reasons.Add($"its words fit ({Share(scores.Lexical)} of the best hit)");
+            reasons.Add($"keywords match ({Share(scores.Lexical)} of the best hit)");
         }
 
         if (scores.Similar > 0 && scores.Lexical == 0)
         {
-            reasons.Add("its words are spelt alike");
+            reasons.Add("has similarly spelled words");
         }
 
         if (scores.Embedded > 0)
         {
-            reasons.Add($"the embedder finds it near ({Share(scores.Embedded)} of the nearest)");
+            reasons.Add($"semantically similar ({Share(scores.Embedded)} of the nearest hit)");
         }
 
         if (scores.Learned < 0)
         {
-            reasons.Add("it has failed at some of such queries");
+            reasons.Add("failed on some similar queries");
         }
 
         var text = string.Join("; ", reasons);
-        return text.Length == 0 ? "It fits." : char.ToUpperInvariant(text[0]) + text[1..] + ".";
+        return text.Length == 0 ? "Matches the query." : char.ToUpperInvariant(text[0]) + text[1..] + ".";
     }
 
     private static string Share(double score) =>

@@ -5,12 +5,12 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// Words of a text as the ranker of outcomes counts them; pure, and the same on every peer. A term is the FNV-1a hash (32 bits) of the UTF-8 bytes of
-/// a lower-case word without its English inflection, so sums reveal no words.
+/// Converts text into the terms that the outcome ranker counts. The conversion is identical on every peer. A term is the 32-bit FNV-1a hash of the UTF-8 bytes
+/// of a lowercase, stemmed word, so the sums contain no plain words.
 /// </summary>
 internal static class MatrixTerms
 {
-    /// <summary>Most distinct terms that are taken from a text; the first ones count.</summary>
+    /// <summary>The maximum number of distinct terms extracted from a string. Later terms are ignored.</summary>
     public const int MaxTerms = 64;
 
     private const int MaxWord = 32;
@@ -87,7 +87,7 @@ internal static class MatrixTerms
         StringComparer.Ordinal
     );
 
-    /// <summary>The distinct terms of a text, ascending.</summary>
+    /// <summary>Returns the distinct terms of a string, in ascending order.</summary>
     public static uint[] Of(string text)
     {
         var found = new HashSet<uint>();
@@ -105,7 +105,7 @@ internal static class MatrixTerms
         return terms;
     }
 
-    /// <summary>The words of a text in their order: lower-case, without stopwords and inflections, cut to 32 characters.</summary>
+    /// <summary>Returns the words of a string in order. Words are lowercased, truncated to 32 characters and stemmed, and stop words are removed.</summary>
     public static IEnumerable<string> Words(string text)
     {
         var word = new StringBuilder();
@@ -130,10 +130,10 @@ internal static class MatrixTerms
         }
     }
 
-    /// <summary>The term of a word that is in its normal form already.</summary>
+    /// <summary>Returns the term for a word that is already normalized.</summary>
     public static uint Hash(string word) => Fnv1a.Of(word);
 
-    // Enough of English that a query's plural or participle meets the description's word.
+    // A minimal English stemmer, sufficient to match a plural or participle in a query to the word in a description.
     private static string Stem(string word) =>
         word switch
         {

@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>Finds names that speak of what is asked, as those of task types.</summary>
+/// <summary>Matches short names, such as task types, against a query.</summary>
 public static class NameSearch
 {
-    /// <summary>How much of a query a name speaks of: 0, nothing, to 1, it is the query.</summary>
+    /// <summary>Returns how well a name matches a query, from 0 (no match) to 1 (exact match).</summary>
     public static double ScoreOf(string query, string name)
     {
         if (query.Trim().Equals(name, StringComparison.OrdinalIgnoreCase))
@@ -11,7 +11,7 @@ public static class NameSearch
             return 1;
         }
 
-        // Of the name's words, those that the query has: a name is short, and a query may be a whole sentence.
+        // Score the fraction of the name's words that occur in the query, because a name is short while a query may be a whole sentence.
         var words = new QueryWords(name);
         return words.Count == 0 ? 0 : words.MetBy(query, [], "").Sum() / words.Count;
     }

@@ -3,33 +3,35 @@ using Hyperspace.Actors.Matrix.Model;
 
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>A capability and how well it fits, by one ranker or by all.</summary>
-/// <param name="Capability">Its id.</param>
-/// <param name="Score">Higher is better; what 0 and 1 mean depends on the ranker.</param>
+/// <summary>A capability and its score from one ranker or from all rankers combined.</summary>
+/// <param name="Capability">The capability id.</param>
+/// <param name="Score">The score, where higher is better. The scale depends on the ranker.</param>
 internal readonly record struct Scored(string Capability, double Score);
 
 /// <summary>
-/// Ranks by what was learnt of use: Rocchio's positive minus negative sums, over all authors at the weights that they have
-/// here. Follows a <see cref="MatrixModel"/>; the sums are whole numbers, so the order of changes leaves no trace.
+/// Ranks capabilities by usage outcomes with the Rocchio method: positive sums minus negative sums, over all authors, weighted by local trust. Tracks changes
+/// to a <see cref="MatrixModel"/>. The sums are integers, so the result does not depend on the order of changes.
 /// </summary>
 internal sealed class OutcomeRanker
 {
     /// <summary>
-    /// Outcomes of one author that count in full per capability, and of all others together: a thousand votes of one identity are
-    /// not a thousand peers, and neither are the votes of ten identities.
+    /// The maximum number of outcomes per capability that count in full. The cap applies to each remote author and to all remote authors combined, so that a
+    /// thousand votes from one identity, or from ten, do not count as a thousand peers.
     /// </summary>
     public const int FullOutcomes = 64;
 
-    /// <summary>What a bad outcome takes, beside what a good one gives.</summary>
+    /// <summary>The weight of a failure relative to a success.</summary>
     private const double Negative = 0.25;
 
-    /// <summary>Length that every sum is longer than it is: what was tried once proves little.</summary>
+    /// <summary>A constant added to the length of every sum vector, so that a capability with few outcomes scores low.</summary>
     private const double Doubt = 24;
 
-    /// <summary>Outcomes of quite other queries that are not there: while all outcomes are about the same thing, its words are no stopwords.</summary>
+    /// <summary>
+    /// The number of imaginary outcomes for unrelated queries. These prevent words from becoming stop words while all outcomes concern the same topic.
+    /// </summary>
     private const double Others = 32;
 
-    // An author's outcomes beyond this many count less and less for the rarity of a term, so that no single author makes a stopword.
+    // Beyond this many outcomes, an author counts progressively less toward term rarity, so that no single author can create a stop word.
     private const int FullForRarity = 64;
 
     private const long Unit = 1 << 16;
@@ -42,10 +44,10 @@ internal sealed class OutcomeRanker
     private Func<string, double> _weightOf;
     private long _outcomes;
 
-    /// <summary>Follows a model.</summary>
-    /// <param name="model">The model.</param>
-    /// <param name="self">This peer: its own outcomes are not capped.</param>
-    /// <param name="weightOf">0 to 1 of each other author.</param>
+    /// <summary>Creates a ranker that tracks a model.</summary>
+    /// <param name="model">The model to track.</param>
+    /// <param name="self">The id of this peer, whose outcomes are not capped.</param>
+    /// <param name="weightOf">Returns the weight of a remote author, from 0 to 1.</param>
     public OutcomeRanker(MatrixModel model, string self, Func<string, double> weightOf)
     {
         (_model, _self, _weightOf) = (model, self, weightOf);
@@ -60,7 +62,7 @@ internal sealed class OutcomeRanker
         model.Changed += Follow;
     }
 
-    /// <summary>Takes new weights; costs what the authors weigh whose weight is another.</summary>
+    /// <summary>Applies new author weights. The cost is proportional to the size of the sums of the authors whose weight changed.</summary>
     public void Weigh(Func<string, double> weightOf)
     {
         _weightOf = weightOf;
@@ -77,8 +79,8 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// The capabilities that were used for such queries, best first, equal ones by id: the cosines of the query with the roots of the
-    /// positive and of the negative counts. Scores are at most 1; below 0 what went wrong more than well.
+    /// Returns the capabilities that were used for similar queries, best first, with ties broken by id. The score combines the query's cosine similarity to the
+    /// square roots of the success counts and of the failure counts. Scores are at most 1, and are negative if failures outweigh successes.
     /// </summary>
     public IReadOnlyList<Scored> Rank(ReadOnlySpan<uint> terms)
     {
@@ -102,7 +104,7 @@ internal sealed class OutcomeRanker
             }
         }
 
-        // By Cauchy and Schwarz no more than 1.
+        // By the Cauchy–Schwarz inequality, the normalized score is at most 1.
         var length = Math.Sqrt(sum * rarest);
         return
         [
@@ -113,7 +115,7 @@ internal sealed class OutcomeRanker
         ];
     }
 
-    /// <summary>The square of the inverse document frequency, outcomes being the documents.</summary>
+    /// <summary>Returns the squared inverse document frequency of a term, where each outcome is a document.</summary>
     public double Rarity(uint term)
     {
         var with = _postings.TryGetValue(term, out var posting) ? posting.Total / (double)Unit : 0;
@@ -134,7 +136,9 @@ internal sealed class OutcomeRanker
         }
     }
 
-    /// <summary>Recounts an author's other capabilities when its number of outcomes has doubled or halved; not while the author is being removed.</summary>
+    /// <summary>
+    /// Recounts an author's other capabilities when the author's outcome count has doubled or halved. Does nothing while the author is being removed.
+    /// </summary>
     private void Shift(string author, CapabilityWeight standing, string but)
     {
         var shift = ShiftOf(standing.Outcomes);
@@ -166,7 +170,7 @@ internal sealed class OutcomeRanker
 
     private bool IsSelf(string author) => author == _self || author.Length == 0;
 
-    // 256 steps: a weight that hardly changed moves nothing.
+    // Quantize to 256 steps, so that a tiny weight change does not trigger a recount.
     private long Fixed(string author) => IsSelf(author) ? 256 : (long)(Math.Clamp(_weightOf(author), 0, 1) * 256);
 
     private void Count(string author, CapabilityWeight standing, long weight)
@@ -236,12 +240,12 @@ internal sealed class OutcomeRanker
 
     private sealed class CapabilityWeight
     {
-        /// <summary>In steps of 1/256.</summary>
+        /// <summary>The author's weight, in units of 1/256.</summary>
         public long Weight { get; set; }
 
         public ulong Outcomes { get; set; }
 
-        /// <summary>Halvings of what an outcome counts for rarity.</summary>
+        /// <summary>The number of times that each outcome's contribution to term rarity is halved.</summary>
         public int Shift { get; set; }
     }
 
@@ -254,17 +258,19 @@ internal sealed class OutcomeRanker
 
         public string Capability { get; } = capability;
 
-        /// <summary>Of the vector of the roots of the positive counts.</summary>
+        /// <summary>The length of the vector of square roots of the success counts.</summary>
         public double GoodLength => Math.Sqrt(Counted(_all.Good, _ofSelf.Good));
 
-        /// <summary>Of the vector of the roots of the negative counts.</summary>
+        /// <summary>The length of the vector of square roots of the failure counts.</summary>
         public double BadLength => Math.Sqrt(Counted(_all.Bad, _ofSelf.Bad));
 
         public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _outcomesOfOthers == 0;
 
         private double ShareOfOthers => _outcomesOfOthers > FullOutcomes * Unit ? FullOutcomes * (double)Unit / _outcomesOfOthers : 1;
 
-        /// <summary>What a term counts: this peer's own outcomes in full, all others' together as far as <see cref="FullOutcomes"/> go.</summary>
+        /// <summary>
+        /// Returns a term's effective counts. Local outcomes count in full, and all remote outcomes combined are capped at <see cref="FullOutcomes"/>.
+        /// </summary>
         public (double Good, double Bad) Counted(uint term, (long Good, long Bad) all)
         {
             var own = _own.GetValueOrDefault(term);

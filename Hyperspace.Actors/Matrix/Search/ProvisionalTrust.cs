@@ -1,15 +1,15 @@
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>Divides the provisional weight of unconfirmed authors among them; pure.</summary>
+/// <summary>Divides the provisional weight among unconfirmed authors.</summary>
 internal static class ProvisionalTrust
 {
     /// <summary>
-    /// 0 to 1 by author: its earned weight, or its share of the provisional weight of one unconfirmed author. Many new identities together weigh no
-    /// more than one.
+    /// Returns a function that gives each author a weight from 0 to 1. An author gets its earned weight if it has any, and otherwise an equal share of one
+    /// provisional weight. Many new identities together therefore weigh no more than one.
     /// </summary>
     /// <param name="authors">All authors.</param>
-    /// <param name="weightOf">An author's weight here, provisional or earned.</param>
-    /// <param name="earnedBy">What it has earned of that.</param>
+    /// <param name="weightOf">Returns an author's local weight, whether provisional or earned.</param>
+    /// <param name="earnedBy">Returns the earned part of an author's weight.</param>
     public static Func<string, double> Shared(IEnumerable<string> authors, Func<string, double> weightOf, Func<string, double> earnedBy)
     {
         var lent = Math.Max(1, authors.Count(a => earnedBy(a) == 0 && weightOf(a) > 0));

@@ -1,29 +1,29 @@
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
-/// The words of a query, and how well a capability's own words meet them. Tells what has something to do with a query from what only comes first
-/// because something must: the scores of <see cref="MatrixRanker"/> are relative to the best hit. Pure.
+/// The words of a query, matched against a capability's own words. This absolute measure separates relevant hits from hits that rank first only because nothing
+/// better exists. The measure is needed because <see cref="MatrixRanker"/> scores are relative to the best hit.
 /// </summary>
 internal sealed class QueryWords(string query)
 {
     private const double InName = 0.9;
     private const double InDescription = 0.7;
 
-    // Inflections and compounds that the stemmer does not know, and slips of the finger.
+    // The discount for fuzzy matches: typos, and inflections or compounds that the stemmer misses.
     private const double Alike = 0.7;
     private const int ShortestStem = 4;
     private const double StemShare = 0.6;
     private const int ShortestWithSlip = 5;
 
-    // From here on scripts write no spaces, so that what counts as a word is a whole phrase.
+    // Scripts from this code point on are written without spaces, so one token is a whole phrase.
     private const char FirstUnspaced = '\u2E80';
 
     private readonly string[] _words = [.. Of(query).Distinct(StringComparer.Ordinal).Take(MatrixTerms.MaxTerms)];
 
-    /// <summary>How many distinct ones there are.</summary>
+    /// <summary>The number of distinct words in the query.</summary>
     public int Count => _words.Length;
 
-    /// <summary>For each word of the query 0 (not in the capability's texts) to 0.9 (in its name or a tag).</summary>
+    /// <summary>Returns a score for each query word, from 0 (not in the capability's texts) to 0.9 (in its name or a tag).</summary>
     public double[] MetBy(string name, IEnumerable<string> tags, string description)
     {
         var met = new double[_words.Length];
@@ -33,7 +33,7 @@ internal sealed class QueryWords(string query)
         return met;
     }
 
-    /// <summary>Whether two words have a long beginning in common, or differ by a slip.</summary>
+    /// <summary>Returns whether two words share a long prefix or differ by one typo.</summary>
     internal static bool AreAlike(string a, string b)
     {
         if (a[0] >= FirstUnspaced && b[0] >= FirstUnspaced)
@@ -59,7 +59,7 @@ internal sealed class QueryWords(string query)
             end++;
         }
 
-        // One letter too many, too few or wrong, or two that changed places.
+        // One inserted, deleted or substituted letter, or two transposed letters.
         return longer - common - end <= 1 || (a.Length == b.Length && longer - common - end == 2 && a[common] == b[common + 1] && a[common + 1] == b[common]);
     }
 

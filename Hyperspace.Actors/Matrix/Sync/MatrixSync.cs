@@ -4,18 +4,21 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix.Sync;
 
-/// <summary>Requests and replies of <c>matrix.sync</c>: digests per author, then the keys of envelopes where they differ, then the envelopes. Pure.</summary>
+/// <summary>
+/// Builds the requests and replies of <c>matrix.sync</c>. Peers exchange per-author digests, then the envelope keys of authors whose digests differ, then the
+/// missing envelopes.
+/// </summary>
 internal static class MatrixSync
 {
-    /// <summary>Most authors of one request.</summary>
+    /// <summary>The maximum number of authors in one request.</summary>
     public const int PageAuthors = 512;
 
-    /// <summary>Most keys of one reply, and most envelopes requested at once.</summary>
+    /// <summary>The maximum number of keys in one reply, and of envelopes in one request.</summary>
     public const int MaxKeys = 16384;
 
     private const int MaxReplyBytes = 384 * 1024;
 
-    /// <summary>The digests of all authors, in as many requests as they need; at least one.</summary>
+    /// <summary>Splits the digests of all authors into requests. Returns at least one request.</summary>
     public static IReadOnlyList<MatrixSyncRequest> Requests(MatrixProofs proofs)
     {
         var chunks = proofs.Digests.Chunk(PageAuthors).ToList();
@@ -35,10 +38,10 @@ internal static class MatrixSync
             ];
     }
 
-    /// <summary>The reply to another peer's request.</summary>
-    /// <param name="state">What this peer has; all of it committed.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="random">Chooses keys when there are too many for one reply.</param>
+    /// <summary>Builds the reply to another peer's sync request.</summary>
+    /// <param name="state">The local state, which must have no uncommitted changes.</param>
+    /// <param name="request">The other peer's request.</param>
+    /// <param name="random">The random source that samples keys when they do not all fit in one reply.</param>
     public static MatrixSyncReply Answer(MatrixState state, MatrixSyncRequest request, Random random)
     {
         var reply = new MatrixSyncReply();

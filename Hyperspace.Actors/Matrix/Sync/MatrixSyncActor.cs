@@ -13,12 +13,12 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Matrix.Sync;
 
 /// <summary>
-/// Anti-entropy over <c>matrix.sync</c>: fetches what the matrix lacks, from each peer that connects and periodically from a random neighbour.
-/// Neighbours' requests are answered by <see cref="MatrixActor"/>.
+/// Runs anti-entropy over <c>matrix.sync</c>. The actor fetches missing envelopes from each peer that connects, and periodically from a random neighbor.
+/// <see cref="MatrixActor"/> handles incoming sync requests.
 /// </summary>
 internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
 {
-    // A peer has fewer new envelopes than fit into so many replies.
+    // An upper bound: a peer's new envelopes always fit in fewer replies than this.
     private const int MaxRounds = 1024;
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan IntervalWithNews = TimeSpan.FromSeconds(3);
@@ -97,7 +97,7 @@ internal sealed class MatrixSyncActor : HandlerActor, IWithTimers
         SyncNext();
     }
 
-    // Runs outside the actor: only calls and signatures take time here.
+    // Runs outside the actor, because RPC calls and signature checks are the slow part.
     private async Task SyncAsync(PeerId peer, IActorRef self, CancellationToken cancellationToken)
     {
         var digests = await _matrix.Ask<MatrixSyncMessages.Digests>(new MatrixSyncMessages.GetDigests(), Deadline, cancellationToken).ConfigureAwait(false);

@@ -4,25 +4,25 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix.Sync;
 
-/// <summary>What <see cref="MatrixSyncActor"/> asks of <see cref="MatrixActor"/>.</summary>
+/// <summary>The messages that <see cref="MatrixSyncActor"/> exchanges with <see cref="MatrixActor"/>.</summary>
 internal static class MatrixSyncMessages
 {
-    /// <summary>Answered with <see cref="Digests"/>.</summary>
+    /// <summary>Requests the local author digests. The reply is <see cref="Digests"/>.</summary>
     public sealed record GetDigests;
 
-    /// <summary>What this peer has, as requests to a neighbour.</summary>
+    /// <summary>The local author digests, packaged as sync requests for a neighbor.</summary>
     public sealed record Digests(IReadOnlyList<MatrixSyncRequest> Requests);
 
-    /// <summary>Which of these envelopes this peer lacks and has not rejected. Answered with <see cref="Missing"/>.</summary>
+    /// <summary>Finds the envelope keys that this peer neither stores nor has rejected. The reply is <see cref="Missing"/>.</summary>
     public sealed record FindMissing(IReadOnlyList<ulong> Keys);
 
     /// <summary>The keys of the missing envelopes.</summary>
     public sealed record Missing(IReadOnlyList<ulong> Keys);
 
-    /// <summary>Verified deltas of a neighbour. Answered with <see cref="Merged"/>.</summary>
+    /// <summary>Merges verified deltas from a neighbor. The reply is <see cref="Merged"/>.</summary>
     public sealed record Merge(IReadOnlyList<(SignedEnvelope Envelope, IReadOnlyList<(string Capability, OutcomeSums Sums)> Delta)> Deltas);
 
-    /// <summary>The deltas are merged.</summary>
-    /// <param name="HasNews">Whether anything in them was new.</param>
+    /// <summary>Confirms that deltas were merged.</summary>
+    /// <param name="HasNews">Whether the deltas contained new data.</param>
     public sealed record Merged(bool HasNews);
 }

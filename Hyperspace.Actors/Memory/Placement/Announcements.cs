@@ -11,25 +11,25 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>An announcement that was verified.</summary>
-/// <param name="Holder">Who holds what.</param>
-/// <param name="Leaves">It holds nothing from now on.</param>
-/// <param name="Addresses">Where it listens, as it says: who dials there learns whether it is true.</param>
+/// <summary>A verified announcement from a replica peer.</summary>
+/// <param name="Holder">The peer and the vnodes that it hosts.</param>
+/// <param name="Leaves">Whether the peer has stopped hosting vnodes.</param>
+/// <param name="Addresses">The listen addresses that the peer claims. They are verified only when dialed.</param>
 internal sealed record HolderAnnouncement(Holder Holder, bool Leaves, IReadOnlyList<Multiaddr> Addresses);
 
-/// <summary>What peers announce that hold vnodes: how it is sealed and judged. Pure.</summary>
+/// <summary>Signs and validates the announcements of peers that host vnode replicas.</summary>
 internal static class Announcements
 {
     private const int MaxBytes = 64 * 1024;
     private const int MaxAddresses = 8;
 
-    // A peer that was away longer is announced anew when it is back.
+    // A peer that was offline for longer announces itself again when it returns.
     private static readonly TimeSpan MaxAge = TimeSpan.FromHours(1);
 
-    /// <summary>For <see cref="Topics.Memory"/>.</summary>
+    /// <summary>The record definition for <see cref="Topics.Memory"/>.</summary>
     internal static RecordTopic<HolderAnnouncement> Topic { get; } = new(Read);
 
-    /// <summary>Seals what this peer holds.</summary>
+    /// <summary>Creates a signed announcement of the vnodes that this peer hosts.</summary>
     public static SignedEnvelope Seal(
         PeerIdentity identity,
         IEnumerable<KeyValuePair<int, VnodeContent>> vnodes,
@@ -58,12 +58,13 @@ internal static class Announcements
         );
 
     /// <summary>
-    /// Reads an announcement that a peer gave of itself; null when it does not verify or breaks a limit. It is of now, whatever the peer's clock says.
+    /// Parses an announcement received directly from its author. Returns null if it fails verification or exceeds a limit. The announcement is treated as
+    /// current regardless of the author's clock.
     /// </summary>
     public static HolderAnnouncement? OpenOf(PeerId peer, ReadOnlyMemory<byte> data, DateTimeOffset now) =>
         data.Length <= MaxBytes && SignedEnvelope.OpenAsSigned(data, out _) is { } envelope && envelope.Author == peer ? Read(envelope, now) : null;
 
-    /// <summary>Reads an announcement that others passed on: one that is old may be of a peer that is gone.</summary>
+    /// <summary>Parses an announcement received through gossip. Old announcements are rejected, because their author may have left.</summary>
     private static HolderAnnouncement? Open(ReadOnlyMemory<byte> data, DateTimeOffset now) =>
         data.Length <= MaxBytes
         && SignedEnvelope.Open(data, now, out _) is { } envelope
@@ -103,7 +104,7 @@ internal static class Announcements
         return new HolderAnnouncement(new Holder(envelope.Author, RangeOf(addresses), envelope.Time, now, vnodes.ToImmutable()), content.Leaves, addresses);
     }
 
-    /// <summary>The address range of a peer that listens there; null when none of the addresses is public.</summary>
+    /// <summary>Returns the address range of the first public address, or null if no address is public.</summary>
     public static string? RangeOf(IReadOnlyList<Multiaddr> addresses) =>
         addresses
             .Select(address => IPAddress.TryParse(address.ValueOf("ip4") ?? address.ValueOf("ip6"), out var ip) ? RingMember.RangeOf(ip) : null)

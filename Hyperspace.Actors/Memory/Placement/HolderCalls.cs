@@ -7,18 +7,18 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>Calls the peers that hold vnodes. A failure is a value: another holder is asked then.</summary>
-/// <param name="rpc">Calls peers.</param>
+/// <summary>The RPC client for peers that host vnode replicas. Failures are returned as values, so that the caller can try another replica.</summary>
+/// <param name="rpc">The RPC service.</param>
 internal sealed class HolderCalls(IRpc rpc)
 {
     private const int MaxCallBytes = 1024 * 1024;
 
-    // Of one holder: far more than any gives away for free.
+    // The maximum to download from one replica peer, far above any free quota.
     private const long MaxOwnBytes = 1L << 30;
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(3);
 
-    /// <summary>Has a peer keep records of one vnode. Null when they are on its disk; else why not.</summary>
+    /// <summary>Stores records of one vnode on a peer. Returns null once they are on the peer's disk, or otherwise the refusal.</summary>
     public async Task<Refusal?> PutAsync(PeerId peer, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
     {
         foreach (var part in Parts(records))
@@ -34,7 +34,7 @@ internal sealed class HolderCalls(IRpc rpc)
         return null;
     }
 
-    /// <summary>Which records of a vnode a peer lacks; null when it does not say.</summary>
+    /// <summary>Returns the ids of the given records that a peer is missing, or null if the call fails.</summary>
     public async Task<IReadOnlySet<string>?> MissingAsync(PeerId peer, int vnode, IReadOnlyList<string> ids, CancellationToken cancellationToken)
     {
         var missing = new HashSet<string>(StringComparer.Ordinal);
@@ -53,11 +53,11 @@ internal sealed class HolderCalls(IRpc rpc)
         return missing;
     }
 
-    /// <summary>Searches the vnodes of a peer; null when it does not answer.</summary>
+    /// <summary>Searches a peer's vnodes. Returns null if the call fails.</summary>
     public async Task<MemoryRecallReply?> RecallAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
         (await CallAsync(peer, RpcMethods.MemoryRecall, request, MemoryRecallReply.Parser, cancellationToken).ConfigureAwait(false)).Reply;
 
-    /// <summary>One record of a vnode; null when the peer has none, or does not answer.</summary>
+    /// <summary>Fetches one record from a peer. Returns null if the peer does not have the record or the call fails.</summary>
     public async Task<ReadOnlyMemory<byte>?> FindAsync(PeerId peer, int vnode, string id, CancellationToken cancellationToken)
     {
         var request = new SetSyncRequest
@@ -69,7 +69,7 @@ internal sealed class HolderCalls(IRpc rpc)
         return reply?.Envelopes.Count > 0 ? reply.Envelopes[0].Memory : null;
     }
 
-    /// <summary>All records that a peer holds of this one; those that came before it stopped answering.</summary>
+    /// <summary>Fetches all records authored by this peer that another peer stores. If a call fails, returns the records received so far.</summary>
     public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> OwnAsync(PeerId peer, CancellationToken cancellationToken)
     {
         var (records, request, bytes) = (new List<ReadOnlyMemory<byte>>(), new MemoryOwnRequest(), 0L);
@@ -89,7 +89,7 @@ internal sealed class HolderCalls(IRpc rpc)
         return records;
     }
 
-    /// <summary>What a peer holds; null when it does not say.</summary>
+    /// <summary>Fetches a peer's announcement of the vnodes that it hosts. Returns null if the call fails.</summary>
     public async Task<ReadOnlyMemory<byte>?> AnnouncementAsync(PeerId peer, CancellationToken cancellationToken)
     {
         try
@@ -102,7 +102,7 @@ internal sealed class HolderCalls(IRpc rpc)
         }
     }
 
-    /// <summary>Parts that fit into a call.</summary>
+    /// <summary>Splits records into batches that each fit in one call.</summary>
     private static IEnumerable<List<SignedEnvelope>> Parts(IReadOnlyList<SignedEnvelope> records)
     {
         var (part, bytes) = (new List<SignedEnvelope>(), 0);

@@ -5,37 +5,37 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>What a holder has of a vnode.</summary>
-/// <param name="Count">Records.</param>
-/// <param name="Fingerprint">Of their ids.</param>
+/// <summary>A summary of the records that a replica has for one vnode.</summary>
+/// <param name="Count">The number of records.</param>
+/// <param name="Fingerprint">A fingerprint of the record ids.</param>
 internal readonly record struct VnodeContent(int Count, ulong Fingerprint);
 
-/// <summary>A peer that announced that it holds vnodes.</summary>
-/// <param name="Peer">Its id.</param>
-/// <param name="Range">Its address range, if it is public.</param>
-/// <param name="Announced">When, by its own clock.</param>
-/// <param name="Seen">When it was seen last, by this peer's clock.</param>
-/// <param name="Vnodes">What it has.</param>
+/// <summary>A peer that announced that it hosts vnode replicas.</summary>
+/// <param name="Peer">The peer's id.</param>
+/// <param name="Range">The peer's announced address range, or null if it has no public address.</param>
+/// <param name="Announced">The time of the announcement, by the announcing peer's clock.</param>
+/// <param name="Seen">The time at which the peer was last seen, by the local clock.</param>
+/// <param name="Vnodes">A summary of each vnode that the peer hosts.</param>
 internal sealed record Holder(PeerId Peer, string? Range, HybridTime Announced, DateTimeOffset Seen, ImmutableDictionary<int, VnodeContent> Vnodes)
 {
-    /// <summary>The range that its connections lead to, if it is another one than it says; null: it is not known to be.</summary>
+    /// <summary>The address range observed on connections to the peer if it differs from the announced range, or null if no mismatch is known.</summary>
     public string? VerifiedRange { get; init; }
 
-    /// <summary>What it has of a vnode.</summary>
+    /// <summary>Returns the summary of the peer's records for a vnode.</summary>
     public VnodeContent Of(int vnode) => Vnodes.GetValueOrDefault(vnode);
 }
 
-/// <summary>The peers that hold vnodes, as this peer knows them. Pure and immutable.</summary>
-/// <param name="Holders">By their ids.</param>
+/// <summary>An immutable table of the known peers that host vnode replicas.</summary>
+/// <param name="Holders">The replica peers, by peer id.</param>
 internal sealed record HolderTable(ImmutableDictionary<PeerId, Holder> Holders)
 {
-    // Identities cost nothing: however many come, those that are there stay.
+    // Identities are free to create, so a full table rejects new peers instead of evicting existing peers.
     private const int MaxHolders = 4096;
 
-    /// <summary>Nobody.</summary>
+    /// <summary>The table with no replica peers.</summary>
     public static HolderTable Empty { get; } = new(ImmutableDictionary<PeerId, Holder>.Empty);
 
-    /// <summary>With an announcement, unless a later one is there.</summary>
+    /// <summary>Returns the table with an announcement applied, unless the table has a newer announcement from that peer.</summary>
     public HolderTable With(Holder announced)
     {
         if (Holders.TryGetValue(announced.Peer, out var known) && known.Announced.CompareTo(announced.Announced) >= 0)
@@ -48,14 +48,14 @@ internal sealed record HolderTable(ImmutableDictionary<PeerId, Holder> Holders)
             : new HolderTable(Holders.SetItem(announced.Peer, announced with { VerifiedRange = known?.VerifiedRange }));
     }
 
-    /// <summary>Without a peer that said goodbye.</summary>
+    /// <summary>Returns the table without a peer that announced its departure.</summary>
     public HolderTable Without(PeerId peer) => Holders.ContainsKey(peer) ? new HolderTable(Holders.Remove(peer)) : this;
 
-    /// <summary>With connected peers seen now, where their connections lead to, and without those that have been away for too long.</summary>
-    /// <param name="connected">The peers that are connected.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="maxAbsence">How long one may be away.</param>
-    /// <param name="addressesOf">The addresses that connections to a peer lead to.</param>
+    /// <summary>Updates the last-seen time and observed address range of connected peers, and removes peers that have been absent for too long.</summary>
+    /// <param name="connected">The connected peers.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="maxAbsence">The maximum time that a peer can be absent before it is removed.</param>
+    /// <param name="addressesOf">Returns the remote addresses of the connections to a peer.</param>
     public HolderTable Refreshed(
         IReadOnlyCollection<PeerId> connected,
         DateTimeOffset now,
@@ -79,7 +79,7 @@ internal sealed record HolderTable(ImmutableDictionary<PeerId, Holder> Holders)
         return new HolderTable(holders.ToImmutable());
     }
 
-    // Who says no public address is in no range, whatever it connects from: others, which it is not connected to, could not know.
+    // A peer that announces no public address has no range, wherever it connects from, because peers without a connection to it could not observe that range.
     private static string? Verify(Holder holder, IReadOnlyList<IPAddress> addresses)
     {
         var ranges = addresses.Select(RingMember.RangeOf).OfType<string>().Order(StringComparer.Ordinal).ToList();

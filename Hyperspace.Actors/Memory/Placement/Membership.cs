@@ -3,34 +3,34 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>Which of the peers that offer to hold vnodes are members of the ring. Pure and immutable.</summary>
-/// <param name="AsksProof">Whether enough are mostly online, so that the others hold nothing.</param>
-/// <param name="Proven">Those that are mostly online and of good standing.</param>
-/// <param name="Excluded">Those of bad standing.</param>
+/// <summary>Determines which of the peers that offer to host vnodes are members of the ring. This type is immutable.</summary>
+/// <param name="AsksProof">Whether only proven peers host vnodes, which is the case when there are enough of them.</param>
+/// <param name="Proven">The peers that have high uptime and an acceptable reputation.</param>
+/// <param name="Excluded">The peers that are excluded for low reputation.</param>
 internal sealed record Membership(bool AsksProof, ImmutableHashSet<PeerId> Proven, ImmutableHashSet<PeerId> Excluded)
 {
     /// <summary>
-    /// Proven peers from which on only they hold vnodes. With 30, each holds a tenth of all, and when three die at once, five times of six nothing is
-    /// lost; with fewer, both grow fast.
+    /// The number of proven peers at which only proven peers host vnodes. With 30 peers, each hosts a tenth of all vnodes, and three simultaneous failures lose
+    /// no data in five of six cases. With fewer peers, both the load and the risk grow quickly.
     /// </summary>
     public const int Enough = 30;
 
-    // Fewer than that, and all hold again. In between it stays as it was.
+    // Below this number, all peers host vnodes again. Between the two thresholds, the mode does not change.
     private const int TooFew = 20;
 
-    // Three bad calls and no good one are below the first; a peer that was caught with made-up runs is so at once. Unknown peers have 0.5.
+    // Three failed calls with no successes fall below the first threshold, and so does a peer caught forging runs. Unknown peers have a reputation of 0.5.
     private const double ReputationToStay = 0.25;
     private const double ReputationToReturn = 1.0 / 3;
 
     private const string NoPublicRange = "local";
 
-    /// <summary>Nobody is known.</summary>
+    /// <summary>The membership with no known peers.</summary>
     public static Membership Empty { get; } = new(AsksProof: false, [], []);
 
-    /// <summary>As it is now.</summary>
-    /// <param name="holders">The peers that offer to hold vnodes and are there.</param>
-    /// <param name="uptimes">How long they were there.</param>
-    /// <param name="reputationOf">How they stand, 0 to 1.</param>
+    /// <summary>Recomputes the membership from current uptimes and reputations.</summary>
+    /// <param name="holders">The online peers that offer to host vnodes.</param>
+    /// <param name="uptimes">The observed uptime of each peer.</param>
+    /// <param name="reputationOf">Returns a peer's reputation, from 0 to 1.</param>
     public Membership Next(IReadOnlyCollection<PeerId> holders, Uptimes uptimes, Func<string, double> reputationOf)
     {
         var excluded = holders
@@ -40,13 +40,13 @@ internal sealed record Membership(bool AsksProof, ImmutableHashSet<PeerId> Prove
         return new Membership(proven.Count >= (AsksProof ? TooFew : Enough), proven, excluded);
     }
 
-    /// <summary>The members among these peers, in the order of their ids.</summary>
+    /// <summary>Returns the given peers that are ring members, ordered by peer id.</summary>
     public IReadOnlyList<RingMember> Of(IEnumerable<RingMember> holders)
     {
         var members = holders.Where(holder => AsksProof ? Proven.Contains(holder.Peer) : !Excluded.Contains(holder.Peer)).OrderBy(m => m.Peer).ToList();
 
-        // In a public network, who tells no public address would be in no range, and could be every holder of a vnode. Ranges are counted and not
-        // peers: made-up identities without one must not outvote the others.
+        // In a public network, peers without a public address share one range. Otherwise they could occupy every replica of a vnode. Count ranges instead of
+        // peers, so that fake identities without a range cannot outvote real peers.
         var ranges = members.Select(member => member.Range).OfType<string>().Distinct(StringComparer.Ordinal).Count();
         return AsksProof && ranges >= TooFew ? members.ConvertAll(member => member with { Range = member.Range ?? NoPublicRange }) : members;
     }

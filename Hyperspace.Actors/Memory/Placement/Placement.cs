@@ -2,24 +2,26 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>Who holds what, at one moment. Immutable.</summary>
-/// <param name="Self">This peer.</param>
-/// <param name="Ring">The ring.</param>
-/// <param name="Table">What each holder announced.</param>
+/// <summary>An immutable snapshot of replica placement.</summary>
+/// <param name="Self">The id of this peer.</param>
+/// <param name="Ring">The ring that assigns vnodes to peers.</param>
+/// <param name="Table">The latest announcement of each replica peer.</param>
 internal sealed record Placement(PeerId Self, PlacementRing Ring, HolderTable Table)
 {
     private IReadOnlyList<HolderQuery>? _first;
 
-    /// <summary>The first questions of every <see cref="RecallPlan"/>; made once, since they are about all vnodes.</summary>
+    /// <summary>
+    /// Returns the first-round queries of every <see cref="RecallPlan"/>. The queries cover all vnodes, so they are computed once and cached.
+    /// </summary>
     public IReadOnlyList<HolderQuery> FirstQuestions(Func<IReadOnlyList<HolderQuery>> make) => _first ??= make();
 }
 
-/// <summary>The placement that holds now. Safe from any thread.</summary>
+/// <summary>Holds the current replica placement. This type is thread-safe.</summary>
 internal sealed class CurrentPlacement(PeerId self)
 {
     private volatile Placement _placement = new(self, PlacementRing.Empty, HolderTable.Empty);
 
-    /// <summary>It.</summary>
+    /// <summary>The current replica placement snapshot.</summary>
     public Placement Value
     {
         get => _placement;

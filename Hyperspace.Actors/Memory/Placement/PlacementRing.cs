@@ -7,13 +7,15 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>A peer that may hold vnodes.</summary>
-/// <param name="Peer">Its id.</param>
-/// <param name="Range">The address range that it is in; null: a local one, or unknown.</param>
+/// <summary>A peer that is eligible to host vnodes.</summary>
+/// <param name="Peer">The peer's id.</param>
+/// <param name="Range">The peer's address range, or null if its address is local or unknown.</param>
 internal sealed record RingMember(PeerId Peer, string? Range)
 {
-    /// <summary>The range of an address of which one peer may hold a vnode: whoever has many addresses mostly has them side by side.</summary>
-    /// <returns>The first 24 bits of IPv4, the first 48 of IPv6; null for addresses that are not public.</returns>
+    /// <summary>
+    /// Returns the range that an address belongs to. Only one peer per range can host a given vnode, because an operator's addresses are usually adjacent.
+    /// </summary>
+    /// <returns>The first 24 bits of an IPv4 address or the first 48 bits of an IPv6 address, or null if the address is not public.</returns>
     public static string? RangeOf(IPAddress address)
     {
         var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
@@ -22,8 +24,8 @@ internal sealed record RingMember(PeerId Peer, string? Range)
 }
 
 /// <summary>
-/// Which peers hold which vnode: those with the highest hash of peer and vnode (rendezvous hashing), so that a peer that joins or leaves moves its own
-/// share only. Pure; the same members give the same ring on every peer. Immutable.
+/// Assigns vnodes to replica peers by rendezvous hashing. The peers with the highest hash of peer and vnode are chosen, so a peer that joins or leaves moves
+/// only its own share. The ring is immutable, and the same members produce the same ring on every peer.
 /// </summary>
 internal sealed class PlacementRing
 {
@@ -37,15 +39,15 @@ internal sealed class PlacementRing
         _ids = [.. members.Select(member => member.Peer.ToString())];
     }
 
-    /// <summary>Nobody.</summary>
+    /// <summary>The ring with no members.</summary>
     public static PlacementRing Empty { get; } = Of([]);
 
-    /// <summary>The peers of the ring.</summary>
+    /// <summary>The members of the ring.</summary>
     public IReadOnlyList<RingMember> Members { get; }
 
-    /// <summary>The ring of these members.</summary>
-    /// <param name="members">The members.</param>
-    /// <param name="known">Hashes that were computed before.</param>
+    /// <summary>Builds the ring for a set of members.</summary>
+    /// <param name="members">The ring members.</param>
+    /// <param name="known">An optional cache of each peer's hashes.</param>
     public static PlacementRing Of(IReadOnlyList<RingMember> members, Dictionary<PeerId, ulong[]>? known = null)
     {
         var ranges = members
@@ -61,19 +63,19 @@ internal sealed class PlacementRing
         return new PlacementRing(members, lines);
     }
 
-    /// <summary>Whether a peer is a member.</summary>
-    /// <param name="peer">Its id.</param>
+    /// <summary>Returns whether a peer is a member of the ring.</summary>
+    /// <param name="peer">The peer's id.</param>
     public bool Contains(string peer) => _ids.Contains(peer);
 
-    /// <summary>The peers in line for a vnode: the first three hold it, the next ones while those are away.</summary>
+    /// <summary>Returns a vnode's preference list. The first three peers are its replicas, and the rest are fallbacks for unavailable replicas.</summary>
     public IReadOnlyList<PeerId> LineOf(int vnode) => _lines[vnode];
 
-    /// <summary>Whether a peer is one of the holders of a vnode.</summary>
+    /// <summary>Returns whether a peer is one of a vnode's replicas.</summary>
     public bool IsHolder(PeerId peer, int vnode) => Array.IndexOf(_lines[vnode], peer) is >= 0 and < MemoryLimits.Copies;
 
     private static PeerId[] LineOf(int vnode, (PeerId Peer, ulong[] Weights)[][] ranges)
     {
-        // A peer that has just started is alone.
+        // A peer that has just started is the only member.
         if (ranges.Length < 2)
         {
             return ranges.Length == 0 ? [] : [FirstOf(vnode, ranges[0]).Peer];
@@ -82,7 +84,7 @@ internal sealed class PlacementRing
         var best = new PriorityQueue<PeerId, ulong>();
         foreach (var range in ranges)
         {
-            // The best of each range first: a range with many peers must not crowd the others out.
+            // Take only the best peer of each range, so that a range with many peers cannot crowd out other ranges.
             var first = FirstOf(vnode, range);
             if (best.Count < MemoryLimits.InLine)
             {

@@ -2,20 +2,22 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>A question to one peer.</summary>
-/// <param name="Peer">Whom.</param>
-/// <param name="Vnodes">Vnodes that it searches and whose word frequencies it reports. Only one holder reports those of a vnode.</param>
-/// <param name="Uncounted">Vnodes that it searches too, while another holder reports their word frequencies.</param>
+/// <summary>A search query for one replica peer.</summary>
+/// <param name="Peer">The peer to query.</param>
+/// <param name="Vnodes">The vnodes that the peer searches and reports term frequencies for. Only one replica reports the frequencies of each vnode.</param>
+/// <param name="Uncounted">The vnodes that the peer searches while another replica reports their term frequencies.</param>
 /// <param name="Searched">
-/// Of the first ones of these, the fingerprints of what whoever asks has searched itself: they are searched again only where this peer has other records.
+/// The caller's own fingerprints for the leading entries of <paramref name="Uncounted"/>, which the caller has searched itself. The peer searches those vnodes
+/// only if its records differ.
 /// </param>
 internal sealed record HolderQuery(PeerId Peer, IReadOnlyList<int> Vnodes, IReadOnlyList<int> Uncounted, IReadOnlyList<ulong> Searched);
 
 /// <summary>
-/// Whom to ask so that each vnode is asked of two of its holders: a note is acknowledged when two of three have it, so at least one of those that are asked
-/// has it. Where this peer is one of the two, the other one searches only what differs. Of those that fail, others are asked. No I/O.
+/// Plans which peers to query so that each vnode is read from two replicas. A note is acknowledged once two of its three replicas have it, so at least one
+/// queried replica has the note. If this peer is one of the two, the other replica searches only the vnodes that differ. Failed peers are replaced with other
+/// replicas. This type does no I/O.
 /// </summary>
-/// <param name="placement">Who holds what.</param>
+/// <param name="placement">The current replica placement.</param>
 internal sealed class RecallPlan(Placement placement)
 {
     private const int Readers = MemoryLimits.Copies - MemoryLimits.Acknowledgements + 1;
@@ -24,7 +26,7 @@ internal sealed class RecallPlan(Placement placement)
     private readonly HashSet<PeerId> _asked = [];
     private readonly List<HolderQuery> _answered = [];
 
-    /// <summary>The next questions, to be asked together; none when it is over.</summary>
+    /// <summary>Returns the next round of queries to send concurrently, or an empty list if the plan is complete.</summary>
     public IReadOnlyList<HolderQuery> Next()
     {
         if (_failed.Count > 0)
@@ -34,7 +36,7 @@ internal sealed class RecallPlan(Placement placement)
 
         if (_asked.Count > 0)
         {
-            // All have answered, and there is nobody else for what they do not have.
+            // All peers responded, so there is no failed query to reassign.
             return [];
         }
 
@@ -60,7 +62,8 @@ internal sealed class RecallPlan(Placement placement)
         var own = counting.GetValueOrDefault(placement.Self)?.ToHashSet() ?? [];
         return [.. counting.Keys.Union(others.Keys).Select(peer => Query(peer, counting.GetValueOrDefault(peer) ?? [], others.GetValueOrDefault(peer) ?? []))];
 
-        // Only what this peer searches itself may be skipped. Of two other holders both search: what one has lost, or leaves out, the other one finds.
+        // Only vnodes that this peer searches itself may be skipped. Two remote replicas must both search, so that each finds notes that the other lost or
+        // omitted.
         HolderQuery Query(PeerId peer, List<int> toCount, List<int> uncounted)
         {
             var ofOwn = uncounted.FindAll(own.Contains);
@@ -73,13 +76,13 @@ internal sealed class RecallPlan(Placement placement)
         }
     }
 
-    /// <summary>A peer has answered.</summary>
+    /// <summary>Records that a peer responded to its query.</summary>
     public void Answered(HolderQuery holderQuery) => _answered.Add(holderQuery);
 
-    /// <summary>A peer has not answered.</summary>
+    /// <summary>Records that a query to a peer failed.</summary>
     public void Failed(PeerId peer) => _failed.Add(peer);
 
-    /// <summary>Covers vnodes by as few peers as possible, this peer first, and then those that are asked anyway.</summary>
+    /// <summary>Covers vnodes with as few peers as possible, preferring this peer and then peers that are already being queried.</summary>
     private Dictionary<PeerId, List<int>> Cover(IReadOnlyList<int> vnodes, Func<int, IEnumerable<PeerId>> besides, IReadOnlyCollection<PeerId> askedAnyway)
     {
         var able = new Dictionary<PeerId, List<int>>();
@@ -100,7 +103,7 @@ internal sealed class RecallPlan(Placement placement)
             able.Remove(next, out var held);
             if (!_asked.Contains(next) && _asked.Count >= MemoryLimits.MaxAsked)
             {
-                // Its vnodes stay open for those that may still be asked.
+                // Leave this peer's vnodes for peers that can still be queried within the limit.
                 continue;
             }
 
@@ -116,8 +119,9 @@ internal sealed class RecallPlan(Placement placement)
     }
 
     /// <summary>
-    /// The holders of a vnode that can be asked: the first three that answer, for they get new notes. When their announcements differ, those that have most:
-    /// one that has just joined has not got everything. The next in line only while the three have nothing yet.
+    /// Returns the replicas to query for a vnode. The candidates are the first three responsive peers in the preference list, because they receive new notes.
+    /// Among them, the peers that announced the most records are chosen, because a peer that has just joined is incomplete. Later peers are considered only
+    /// while the first three have no records.
     /// </summary>
     private List<PeerId> HoldersOf(int vnode, HashSet<PeerId> besides)
     {

@@ -6,19 +6,19 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>What this peer has seen of the holders, in the data directory, so that a restart does not put them on probation again.</summary>
+/// <summary>Stores the observed uptime of replica peers in the data directory, so that a restart does not put them on probation again.</summary>
 /// <param name="dataDirectory">The data directory.</param>
 internal sealed class UptimeFile(string dataDirectory)
 {
-    /// <summary>The file's name.</summary>
+    /// <summary>The name of the uptime file.</summary>
     public const string FileName = "memory-holders";
 
-    /// <summary>Where it is.</summary>
+    /// <summary>The full path of the uptime file.</summary>
     public string Path { get; } = System.IO.Path.Combine(dataDirectory, FileName);
 
-    /// <summary>Reads it; nothing was seen when there is no file.</summary>
-    /// <exception cref="InvalidDataException">The file is damaged.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Loads the uptimes. Returns empty uptimes if the file does not exist.</summary>
+    /// <exception cref="InvalidDataException">The file is corrupt.</exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public Uptimes Load()
     {
         if (!File.Exists(Path))
@@ -32,15 +32,15 @@ internal sealed class UptimeFile(string dataDirectory)
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException or ArgumentException)
         {
-            throw new InvalidDataException($"{Path} is damaged. Without it, holders of vnodes prove themselves again within a day.", e);
+            throw new InvalidDataException($"{Path} is corrupt. Without this file, replica peers requalify after one day of observation.", e);
         }
     }
 
-    /// <summary>Replaces it.</summary>
-    /// <exception cref="IOException">It cannot be written.</exception>
+    /// <summary>Replaces the file with the given uptimes.</summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
     public void Save(Uptimes uptimes) => PrivateFiles.Write(Path, Write(uptimes));
 
-    /// <summary>The content of the file.</summary>
+    /// <summary>Serializes uptimes to the file format.</summary>
     public static byte[] Write(Uptimes uptimes) =>
         new ObservedUptimes
         {
@@ -58,7 +58,7 @@ internal sealed class UptimeFile(string dataDirectory)
             },
         }.ToByteArray();
 
-    /// <summary>What a file says.</summary>
+    /// <summary>Parses uptimes from the file format.</summary>
     public static Uptimes Read(ReadOnlySpan<byte> content)
     {
         var read = ObservedUptimes.Parser.ParseFrom(content);

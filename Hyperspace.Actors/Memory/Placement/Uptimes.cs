@@ -3,52 +3,57 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>How much of the time a peer was there, as this peer saw it.</summary>
-/// <param name="Watched">For how long this peer has known it and was running; at most <see cref="Window"/>, since what was before fades.</param>
-/// <param name="Present">For how much of that it was there.</param>
+/// <summary>A peer's uptime, as observed by this peer.</summary>
+/// <param name="Watched">
+/// The time for which this peer has been running and observing the peer. The value is capped at <see cref="Window"/>, and older observations decay.
+/// </param>
+/// <param name="Present">The part of the observed time during which the peer was online.</param>
 internal readonly record struct Uptime(TimeSpan Watched, TimeSpan Present)
 {
-    /// <summary>What counts: a week has working days, nights and a weekend.</summary>
+    /// <summary>The observation window. One week covers working days, nights and a weekend.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromDays(7);
 
     private const double ShareToBeProven = 0.8;
     private const double ShareToStayProven = 0.7;
     private static readonly TimeSpan Probation = TimeSpan.FromDays(1);
 
-    /// <summary>0 to 1: the share of the time.</summary>
+    /// <summary>The fraction of the observed time during which the peer was online, from 0 to 1.</summary>
     public double Share => Watched > TimeSpan.Zero ? Present / Watched : 0;
 
-    /// <summary>After some more time.</summary>
+    /// <summary>Returns the uptime after a further period of observation.</summary>
     public Uptime After(TimeSpan elapsed, bool isPresent)
     {
         var (watched, present) = (Watched + elapsed, isPresent ? Present + elapsed : Present);
         return watched > Window ? new Uptime(Window, Window * (present / watched)) : new Uptime(watched, present);
     }
 
-    /// <summary>Whether the peer is mostly online. Who was so stays so a little longer, so that vnodes do not move to and fro.</summary>
+    /// <summary>
+    /// Returns whether the peer has high uptime and has completed probation. An already proven peer has a lower threshold, so that vnodes do not move back and
+    /// forth.
+    /// </summary>
     public bool IsProven(bool wasProven) => Watched >= Probation && Share >= (wasProven ? ShareToStayProven : ShareToBeProven);
 }
 
-/// <summary>The uptimes of this peer and of the holders that it knows, those that are away included. Pure and immutable.</summary>
-/// <param name="Peers">By their ids.</param>
-/// <param name="Until">Until when this peer has watched; null: it never has.</param>
+/// <summary>The immutable uptimes of this peer and all known replica peers, including offline peers.</summary>
+/// <param name="Peers">The uptime of each peer, by peer id.</param>
+/// <param name="Until">The end of the observed period, or null if this peer has never observed.</param>
 internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTimeOffset? Until)
 {
-    /// <summary>Most peers. Identities cost nothing; those that were there for the longest time stay.</summary>
+    /// <summary>The maximum number of tracked peers. Identities are free to create, so the peers with the longest online time are retained.</summary>
     public const int MaxPeers = 8192;
 
-    // Who was away for two weeks and more proves itself anew, as a new identity would.
+    // A peer that was offline for two weeks or more must qualify again, like a new identity.
     private const double LeastShare = 0.1;
 
-    /// <summary>Nothing was seen.</summary>
+    /// <summary>The state with no observations.</summary>
     public static Uptimes Empty { get; } = new(ImmutableDictionary<PeerId, Uptime>.Empty, null);
 
-    /// <summary>Of one peer.</summary>
+    /// <summary>Returns the uptime of one peer.</summary>
     public Uptime Of(PeerId peer) => Peers.GetValueOrDefault(peer);
 
     /// <summary>
-    /// This peer starts, or wakes up: it was away itself, and of the others it knows nothing. They are watched once all of them had the time to announce
-    /// themselves.
+    /// Records that this peer started or woke from sleep. The gap counts as downtime for this peer only. Observation of other peers resumes once they have had
+    /// time to announce themselves.
     /// </summary>
     public Uptimes Resumed(PeerId self, DateTimeOffset now, TimeSpan maxAbsence)
     {
@@ -56,11 +61,11 @@ internal sealed record Uptimes(ImmutableDictionary<PeerId, Uptime> Peers, DateTi
         return new Uptimes(Peers.SetItem(self, Of(self).After(away, isPresent: false)), now + maxAbsence);
     }
 
-    /// <summary>With the time that has passed since the last call.</summary>
-    /// <param name="self">This peer, which is there.</param>
-    /// <param name="holders">The others that are there.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="maxAbsence">After a longer time without a call, this peer was asleep.</param>
+    /// <summary>Adds the time elapsed since the last call to every peer's uptime.</summary>
+    /// <param name="self">The id of this peer, which counts as online.</param>
+    /// <param name="holders">The other peers that are online.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="maxAbsence">The maximum gap between calls. A longer gap means that this peer was asleep.</param>
     public Uptimes Watched(PeerId self, IReadOnlyCollection<PeerId> holders, DateTimeOffset now, TimeSpan maxAbsence)
     {
         if (Until is not { } until || (now - until).Duration() > maxAbsence)

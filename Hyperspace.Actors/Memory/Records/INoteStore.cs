@@ -3,50 +3,52 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Memory.Records;
 
-/// <summary>Records to write and to delete, together or not at all.</summary>
-/// <param name="Vnode">The vnode that this peer holds; null: this peer's own records, which it keeps whoever else has them.</param>
-/// <param name="Added">New records.</param>
-/// <param name="Removed">Ids of notes that are gone.</param>
+/// <summary>A set of record insertions and deletions that is applied atomically.</summary>
+/// <param name="Vnode">The hosted vnode that the change applies to, or null for this peer's own records, which are stored regardless of placement.</param>
+/// <param name="Added">The records to add.</param>
+/// <param name="Removed">The ids of the notes to delete.</param>
 internal sealed record MemoryChange(int? Vnode, IReadOnlyList<SignedEnvelope> Added, IReadOnlyList<string> Removed);
 
-/// <summary>Room that an author has beyond what is free.</summary>
-/// <param name="Author">Its peer id.</param>
-/// <param name="Bytes">How much.</param>
-/// <param name="Until">How long new notes may fill it. Those that are there stay.</param>
+/// <summary>Additional storage quota for an author, beyond the free quota.</summary>
+/// <param name="Author">The author's peer id.</param>
+/// <param name="Bytes">The additional quota, in bytes.</param>
+/// <param name="Until">The time until which new notes can use the quota. Notes that are already stored remain after that time.</param>
 internal sealed record StorageGrant(string Author, long Bytes, DateTimeOffset Until);
 
-/// <summary>Where the records of the memory are kept. Safe from any thread.</summary>
+/// <summary>The persistent store for memory records. Implementations are thread-safe.</summary>
 internal interface INoteStore
 {
-    /// <summary>Writes, in the order of the calls; completed once it is on the disk, and in the peer's database if it has one.</summary>
-    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">It is not written, as on a full disk.</exception>
+    /// <summary>
+    /// Writes a change. Changes are applied in call order. The task completes once the change is on disk, and in the peer's database if it has one.
+    /// </summary>
+    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The change was not written, for example because the disk is full.</exception>
     /// <exception cref="Configuration.DatabaseException">It is written here, and not yet in this peer's database.</exception>
     Task WriteAsync(MemoryChange change);
 
-    /// <summary>All records of a vnode, or this peer's own.</summary>
+    /// <summary>Loads all records of a vnode, or this peer's own records if the vnode is null.</summary>
     IReadOnlyList<SignedEnvelope> Load(int? vnode);
 
-    /// <summary>Some records of a vnode, or of this peer's own; those that are not there are left out.</summary>
+    /// <summary>Returns records by id from a vnode, or from this peer's own records if the vnode is null. Missing records are omitted.</summary>
     IReadOnlyList<SignedEnvelope> Find(int? vnode, IReadOnlyList<string> ids);
 
-    /// <summary>Some records of several vnodes, by their ids; those that are not there are left out, and so are the last ones beyond a size.</summary>
+    /// <summary>Returns records by vnode and id, up to a total size. Missing records and records beyond the size limit are omitted.</summary>
     IReadOnlyDictionary<string, SignedEnvelope> Find(IEnumerable<(int Vnode, string Id)> records, int maxBytes);
 
-    /// <summary>The vnodes of which there are records, with their bytes by author.</summary>
+    /// <summary>Returns the number of stored bytes for each hosted vnode and author.</summary>
     IReadOnlyList<(int Vnode, string Author, long Bytes)> Held();
 
-    /// <summary>Records that this peer holds of an author, in the order of vnodes and ids, up to about 256 KiB.</summary>
-    /// <param name="author">Whose.</param>
-    /// <param name="vnode">From this vnode on.</param>
-    /// <param name="after">And there after this id; empty: from the first one on.</param>
+    /// <summary>Returns a page of about 256 KiB of an author's hosted records, ordered by vnode and id.</summary>
+    /// <param name="author">The author's peer id.</param>
+    /// <param name="vnode">The vnode to start at.</param>
+    /// <param name="after">The id to start after within that vnode, or an empty string to start at the first record.</param>
     IReadOnlyList<(int Vnode, SignedEnvelope Record)> OfAuthor(string author, int vnode, string after);
 
-    /// <summary>Gives an author more room until a time, and deletes what was given until before now.</summary>
+    /// <summary>Stores a quota grant and deletes expired grants.</summary>
     Task GrantAsync(StorageGrant grant, DateTimeOffset now);
 
-    /// <summary>The room that was given; some of it may be over.</summary>
+    /// <summary>Returns the stored quota grants, some of which may have expired.</summary>
     IReadOnlyList<StorageGrant> Grants();
 
-    /// <summary>Deletes all records of a vnode, which others hold now.</summary>
+    /// <summary>Deletes all records of a vnode that has been handed off to other peers.</summary>
     Task DropAsync(int vnode);
 }

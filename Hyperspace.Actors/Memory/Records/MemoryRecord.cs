@@ -5,33 +5,33 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Records;
 
-/// <summary>A verified record of a vnode.</summary>
-/// <param name="Envelope">The envelope.</param>
-/// <param name="Scope">Where it belongs.</param>
+/// <summary>A verified memory record: a note, a deletion or a replacement.</summary>
+/// <param name="Envelope">The signed envelope.</param>
+/// <param name="Scope">The scope that the record belongs to.</param>
 internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope)
 {
-    // The end of the year 9999, after which there are no dates.
+    // The end of the year 9999, which is the latest representable date.
     private const ulong MaxMilliseconds = 253_402_300_799_999;
 
     /// <summary>The envelope's id.</summary>
     public string Id => Envelope.Id;
 
     /// <summary>
-    /// Verifies and reads an envelope that came from anywhere; null and a reason when it is no record of the memory or breaks a limit. Its time is not
-    /// judged: a peer whose clock is wrong still has a memory.
+    /// Verifies and parses an untrusted envelope. Returns null and a reason if the envelope is not a memory record or exceeds a limit. The timestamp is not
+    /// validated, so a peer with a wrong clock can still store notes.
     /// </summary>
     public static MemoryRecord? Open(ReadOnlyMemory<byte> bytes, out string reason)
     {
         if (bytes.Length > MemoryLimits.MaxEnvelopeBytes)
         {
-            reason = $"a record of the memory has at most {MemoryLimits.MaxEnvelopeBytes} bytes, not {bytes.Length}";
+            reason = $"the memory record is {bytes.Length} bytes; the maximum is {MemoryLimits.MaxEnvelopeBytes}";
             return null;
         }
 
         return SignedEnvelope.OpenAsSigned(bytes, out reason) is { } envelope ? Read(envelope, out reason) : null;
     }
 
-    /// <summary>As <see cref="Open"/>, for an envelope that was verified before.</summary>
+    /// <summary>Parses an envelope like <see cref="Open"/>, but skips verification because the envelope is already verified.</summary>
     public static MemoryRecord? Read(SignedEnvelope envelope, out string reason)
     {
         MemoryRecord? record;
@@ -47,11 +47,11 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         }
         catch (InvalidProtocolBufferException e)
         {
-            reason = "the payload cannot be read: " + e.Message;
+            reason = "the payload cannot be parsed: " + e.Message;
             return null;
         }
 
-        reason = record is null ? $"it is no record of the memory, or breaks its limits ({envelope.Type})" : "";
+        reason = record is null ? $"the envelope is not a memory record or exceeds the record limits (type {envelope.Type})" : "";
         return record;
     }
 
@@ -88,23 +88,23 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
     private static string Hex(ByteString bytes) => Convert.ToHexStringLower(bytes.Span);
 }
 
-/// <summary>A note.</summary>
+/// <summary>A record that contains a note.</summary>
 internal sealed record ItemRecord(SignedEnvelope Envelope, MemoryScope Scope, MemoryItem Item) : MemoryRecord(Envelope, Scope)
 {
-    /// <summary>Whether it is forgotten by itself at that time.</summary>
+    /// <summary>Returns whether the note has expired at the given time.</summary>
     public bool IsExpired(DateTimeOffset now) => Item.ExpiresMs != 0 && Item.ExpiresMs <= (ulong)now.ToUnixTimeMilliseconds();
 }
 
-/// <summary>Notes that are forgotten for good.</summary>
-/// <param name="Envelope">The envelope.</param>
-/// <param name="Scope">Theirs.</param>
-/// <param name="Ids">Ids of their envelopes.</param>
-/// <param name="ThroughSeq">And all up to this place in the scope.</param>
+/// <summary>A tombstone that permanently deletes notes.</summary>
+/// <param name="Envelope">The signed envelope.</param>
+/// <param name="Scope">The scope of the deleted notes.</param>
+/// <param name="Ids">The envelope ids of the deleted notes.</param>
+/// <param name="ThroughSeq">The sequence number up to which all notes in the scope are also deleted.</param>
 internal sealed record ForgetRecord(SignedEnvelope Envelope, MemoryScope Scope, IReadOnlyList<string> Ids, ulong ThroughSeq) : MemoryRecord(Envelope, Scope);
 
-/// <summary>What replaces a note.</summary>
-/// <param name="Envelope">The envelope.</param>
-/// <param name="Scope">Of the old note.</param>
-/// <param name="Old">Id of the old note's envelope.</param>
+/// <summary>A record that marks a note as replaced by a newer note.</summary>
+/// <param name="Envelope">The signed envelope.</param>
+/// <param name="Scope">The scope of the old note.</param>
+/// <param name="Old">The envelope id of the old note.</param>
 /// <param name="By">The new note's id.</param>
 internal sealed record ReplacementRecord(SignedEnvelope Envelope, MemoryScope Scope, string Old, string By) : MemoryRecord(Envelope, Scope);

@@ -7,22 +7,22 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Records;
 
-/// <summary>What adding a record to a set changes on the disk.</summary>
-/// <param name="IsNew">Whether the record itself is kept.</param>
-/// <param name="Removed">Notes that are forgotten by it.</param>
+/// <summary>The changes to persist after a record is added to a memory set.</summary>
+/// <param name="IsNew">Whether the record itself was added.</param>
+/// <param name="Removed">The notes that the record deleted.</param>
 internal sealed record Addition(bool IsNew, IReadOnlyList<NoteInfo> Removed)
 {
-    /// <summary>Nothing: it is there, or was forgotten before it came.</summary>
+    /// <summary>The result with no changes, for a record that already exists or was deleted before it arrived.</summary>
     public static Addition None { get; } = new(false, []);
 }
 
 /// <summary>
-/// Records of the memory: the union of all that came, without the notes that were forgotten. The same records give the same set in any order, and no
-/// clock decides. Those that can be read are in a full-text index. For one thread at a time, but searches are safe from any.
+/// A set of memory records: the union of all received records, minus forgotten notes. The same records produce the same set in any order, independent of
+/// clocks. Readable notes are added to a full-text index. Only searches are thread-safe.
 /// </summary>
-/// <param name="words">Cuts notes into words.</param>
-/// <param name="read">Reads a note; null when it is sealed for somebody else.</param>
-/// <param name="index">The index, which may have notes of other sets, too.</param>
+/// <param name="words">Splits notes into search terms.</param>
+/// <param name="read">Returns a note's content, or null if the note is encrypted for another peer.</param>
+/// <param name="index">The full-text index, which may be shared with other sets.</param>
 internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?> read, MemoryIndex index)
 {
     private readonly Lock _gate = new();
@@ -31,25 +31,25 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
     private readonly Dictionary<(string Author, string Old), string> _replaced = [];
     private IdSet? _ids;
 
-    /// <summary>How many records there are.</summary>
+    /// <summary>The number of records.</summary>
     public int Count => _records.Count;
 
-    /// <summary>Sum of the first 8 bytes of their ids: equal sets have the same.</summary>
+    /// <summary>The sum of the first 8 bytes of every record id. Equal sets have equal fingerprints.</summary>
     public ulong Fingerprint { get; private set; }
 
-    /// <summary>Their ids.</summary>
+    /// <summary>The ids of all records.</summary>
     public IdSet Ids => _ids ??= IdSet.Of(_records.Keys.Select(Convert.FromHexString));
 
-    /// <summary>The notes, without order.</summary>
+    /// <summary>The notes, in no particular order.</summary>
     public IEnumerable<NoteInfo> Notes => _records.Values.Select(kept => kept.Note).OfType<NoteInfo>();
 
-    /// <summary>Whether a record is there.</summary>
+    /// <summary>Returns whether the set contains a record.</summary>
     public bool Contains(string id) => _records.ContainsKey(id);
 
-    /// <summary>A note; null when it is not there, or was forgotten.</summary>
+    /// <summary>Returns a note, or null if it does not exist or was forgotten.</summary>
     public NoteInfo? Find(string id) => _records.GetValueOrDefault(id)?.Note;
 
-    /// <summary>The id of the note that replaces this one; null: none does. Safe from any thread.</summary>
+    /// <summary>Returns the id of the note that replaces a note, or null if it was not replaced. This method is thread-safe.</summary>
     public string? ReplacedBy(NoteInfo note)
     {
         lock (_gate)
@@ -58,7 +58,7 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
         }
     }
 
-    /// <summary>Searches the notes that a filter lets through; the index must be of this set alone.</summary>
+    /// <summary>Searches the notes that match a filter. The index must not be shared with another set.</summary>
     public RecallAnswer Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit)
     {
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
@@ -66,10 +66,10 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
         return answer with { Candidates = [.. answer.Candidates.Select(candidate => candidate with { ReplacedBy = ReplacedBy(candidate.Note!) })] };
     }
 
-    /// <summary>The highest place that was taken in a scope.</summary>
+    /// <summary>Returns the highest sequence number used in a scope.</summary>
     public ulong LastSeq(MemoryScope scope) => _forgotten.GetValueOrDefault(scope)?.LastSeq ?? 0;
 
-    /// <summary>Whether a note was forgotten.</summary>
+    /// <summary>Returns whether a note was forgotten.</summary>
     public bool HasForgotten(ItemRecord item) => _forgotten.GetValueOrDefault(item.Scope)?.Has(item) ?? false;
 
     /// <summary>Adds a record.</summary>
@@ -81,14 +81,14 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
         }
     }
 
-    /// <summary>Adds records that were kept before, of which there is none yet. Their notes come side by side into the index.</summary>
+    /// <summary>Loads previously stored records, which must not be in the set yet. Their notes are added to the index contiguously.</summary>
     public void Load(IReadOnlyCollection<MemoryRecord> records)
     {
         lock (_gate)
         {
             var notes = new List<(NoteInfo, WordCounts)>(records.Count);
 
-            // What forgets notes comes before them.
+            // Apply tombstones before the notes that they delete.
             foreach (var record in records.OrderBy(record => record is ItemRecord))
             {
                 AddLocked(record, (note, words) => notes.Add((note, words)));
@@ -98,7 +98,7 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
         }
     }
 
-    /// <summary>Removes a record that this set need not have any more. It may come again.</summary>
+    /// <summary>Removes a record that is no longer needed. No tombstone is created, so the record can be added again.</summary>
     public bool Remove(string id)
     {
         lock (_gate)
@@ -200,14 +200,14 @@ internal sealed class MemorySet(NoteWords words, Func<ItemRecord, MemoryContent?
     }
 }
 
-/// <summary>What is in memory of a note; its text stays on the disk.</summary>
+/// <summary>The in-memory metadata of a note. The note's text stays on disk.</summary>
 internal sealed record NoteInfo
 {
     public required string Id { get; init; }
 
     public required MemoryScope Scope { get; init; }
 
-    /// <summary>Its place in the scope.</summary>
+    /// <summary>The note's sequence number within its scope.</summary>
     public required ulong Seq { get; init; }
 
     public ulong WallMs { get; init; }
@@ -216,18 +216,18 @@ internal sealed record NoteInfo
 
     public int Bytes { get; init; }
 
-    /// <summary>Whether this peer can read it.</summary>
+    /// <summary>Whether this peer can read the note's content.</summary>
     public bool IsReadable { get; init; }
 
-    /// <summary>The hash of its session's id.</summary>
+    /// <summary>The hash of the note's session id.</summary>
     public ulong Session { get; init; }
 
-    /// <summary>The hashes of its tags.</summary>
+    /// <summary>The hashes of the note's tags.</summary>
     public IReadOnlyList<ulong> Tags { get; init; } = [];
 
-    /// <summary>What is in memory of a note.</summary>
-    /// <param name="record">The note.</param>
-    /// <param name="content">What it says; null when it is sealed for somebody else.</param>
+    /// <summary>Creates the metadata for a note.</summary>
+    /// <param name="record">The note's record.</param>
+    /// <param name="content">The note's content, or null if the note is encrypted for another peer.</param>
     public static NoteInfo Of(ItemRecord record, MemoryContent? content) =>
         new()
         {
@@ -242,7 +242,7 @@ internal sealed record NoteInfo
             Tags = content is null || content.Tags.Count == 0 ? [] : [.. content.Tags.Select(NoteFilter.HashOf)],
         };
 
-    /// <summary>Whether a filter lets it through.</summary>
+    /// <summary>Returns whether the note matches a filter and has not expired.</summary>
     public bool Fits(NoteFilter filter, ulong nowMs) =>
         (filter.Session == 0 || filter.Session == Session)
         && (filter.SinceMs <= WallMs)
@@ -251,21 +251,21 @@ internal sealed record NoteInfo
         && filter.Tags.All(Tags.Contains);
 }
 
-/// <summary>Which notes are wanted. Names are hashes, since a filter goes to other peers.</summary>
-/// <param name="Session">Of this session; 0: of all.</param>
-/// <param name="Tags">That have all of them.</param>
-/// <param name="SinceMs">From then on, Unix milliseconds.</param>
-/// <param name="UntilMs">Before then; 0: no end.</param>
+/// <summary>The criteria that notes must match. Session ids and tags are hashed, because the filter is sent to other peers.</summary>
+/// <param name="Session">The hash of the required session id, or 0 for any session.</param>
+/// <param name="Tags">The hashes of the tags that a note must all have.</param>
+/// <param name="SinceMs">The inclusive start time, in Unix milliseconds.</param>
+/// <param name="UntilMs">The exclusive end time, in Unix milliseconds, or 0 for no limit.</param>
 internal sealed record NoteFilter(ulong Session, IReadOnlyList<ulong> Tags, ulong SinceMs, ulong UntilMs)
 {
-    /// <summary>All notes.</summary>
+    /// <summary>The filter that matches all notes.</summary>
     public static NoteFilter All { get; } = new(0, [], 0, 0);
 
-    /// <summary>The filter of a command.</summary>
+    /// <summary>Creates a filter from a command's parameters.</summary>
     public static NoteFilter Of(string? sessionId, IReadOnlyList<string>? tags = null, DateTimeOffset? since = null, DateTimeOffset? until = null) =>
         new(string.IsNullOrEmpty(sessionId) ? 0 : HashOf(sessionId), [.. (tags ?? []).Select(HashOf)], MillisecondsOf(since), MillisecondsOf(until));
 
-    /// <summary>The first 8 bytes (big-endian) of the sha2-256 of a name in lower case.</summary>
+    /// <summary>Returns the first 8 bytes (big-endian) of the SHA-256 hash of a lowercased name.</summary>
     public static ulong HashOf(string name) => BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name.ToLowerInvariant())));
 
     private static ulong MillisecondsOf(DateTimeOffset? time) => time is { } at ? (ulong)Math.Max(0, at.ToUnixTimeMilliseconds()) : 0;

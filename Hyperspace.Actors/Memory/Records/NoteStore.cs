@@ -9,12 +9,12 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Memory.Records;
 
 /// <summary>
-/// The memory's file, <c>memory.db</c>: one writer, which commits many changes at once and waits for the disk (what was acknowledged survives a power
-/// cut), and a reader beside it.
+/// The SQLite store for memory records, <c>memory.db</c>. A single writer commits changes in batches and syncs them to disk, so acknowledged writes survive a
+/// power failure. A separate connection serves reads.
 /// </summary>
 internal sealed class NoteStore : INoteStore, IAsyncDisposable
 {
-    /// <summary>Its name in the data directory.</summary>
+    /// <summary>The name of the database file in the data directory.</summary>
     public const string FileName = "memory.db";
 
     private const int Own = -1;
@@ -42,7 +42,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     private SqliteTransaction? _transaction;
 
     /// <param name="directory">The data directory.</param>
-    /// <param name="share">Of <see cref="Shared"/>; null: the file is all there is.</param>
+    /// <param name="share">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
     public NoteStore(string directory, Func<RowWriter>? share = null)
     {
         var path = Path.Combine(directory, FileName);
@@ -63,7 +63,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         _writing = Task.Run(WriteAllAsync);
     }
 
-    /// <summary>What of it is in the database, where a peer has one: all.</summary>
+    /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables are mirrored.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["records", "grants"]);
 
     /// <inheritdoc/>
@@ -87,7 +87,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         }
         catch (DatabaseException)
         {
-            // Its price is given back, so it must not get there later.
+            // The grant's price is refunded, so delete the row before it can reach the database later.
             const string Same = "SELECT max(rowid) FROM grants WHERE author = $author AND bytes = $bytes AND until_ms = $until";
             await Enqueue(() => _writer.Execute($"DELETE FROM grants WHERE rowid = ({Same})", values)).ConfigureAwait(false);
             throw;
@@ -145,7 +145,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     {
         lock (_reading)
         {
-            // One transaction takes the file's locks once.
+            // A single transaction acquires the file locks only once.
             using var transaction = _find.Transaction = _reader.BeginTransaction(deferred: true);
             try
             {
@@ -248,7 +248,7 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         }
     }
 
-    /// <summary>Writes what a process of an older version acknowledged, and had not in its copy of the file.</summary>
+    /// <summary>Writes the changes that a process running an older version acknowledged but did not include in its copy of the file.</summary>
     private void Replay(IReadOnlyList<byte[]> late)
     {
         using var transaction = _transaction = _writer.BeginTransaction();

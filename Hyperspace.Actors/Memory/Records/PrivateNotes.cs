@@ -9,12 +9,12 @@ using NSec.Cryptography;
 namespace Hyperspace.Actors.Memory.Records;
 
 /// <summary>
-/// Seals the notes that only this peer can read: XChaCha20-Poly1305 under a key of its own (<c>memory.key</c>), bound to author and scope. What others
-/// can tell of a sealed note is its author, its size in steps of 256 bytes, and when it was written.
+/// Encrypts private notes with XChaCha20-Poly1305 under a dedicated key (<c>memory.key</c>), bound to the author and scope. Other peers can see only an
+/// encrypted note's author, its size in 256-byte steps, and the time at which it was written.
 /// </summary>
 internal sealed class PrivateNotes : IDisposable
 {
-    /// <summary>The key's name in the data directory.</summary>
+    /// <summary>The name of the key file in the data directory.</summary>
     public const string FileName = "memory.key";
 
     private const int KeyBytes = 32;
@@ -23,15 +23,15 @@ internal sealed class PrivateNotes : IDisposable
     private readonly string? _path;
     private volatile Secret _secret;
 
-    /// <param name="secret">32 bytes.</param>
-    /// <param name="path">Where it is kept; null: nowhere.</param>
+    /// <param name="secret">The 32-byte key.</param>
+    /// <param name="path">The path of the key file, or null if the key is not persisted.</param>
     public PrivateNotes(ReadOnlySpan<byte> secret, string? path = null) => (_secret, _path) = (new Secret(secret), path);
 
-    /// <summary>The key, 64 hex digits.</summary>
+    /// <summary>The key, as 64 hex digits.</summary>
     public string Exported => Convert.ToHexStringLower(_secret.Bytes);
 
-    /// <summary>Reads the key of a data directory, or makes it.</summary>
-    /// <exception cref="InvalidDataException">The file is no key.</exception>
+    /// <summary>Loads the key from a data directory, or creates a new key if the file does not exist.</summary>
+    /// <exception cref="InvalidDataException">The file does not contain a valid key.</exception>
     public static PrivateNotes LoadOrCreate(string directory)
     {
         var path = Path.Combine(directory, FileName);
@@ -44,15 +44,16 @@ internal sealed class PrivateNotes : IDisposable
         return Parse(File.ReadAllText(path).Trim()) is { } secret
             ? new PrivateNotes(secret, path)
             : throw new InvalidDataException(
-                $"{path} is no key of the memory: that has 64 hex digits. Put back a copy; private notes cannot be read without it."
+                $"Invalid memory key in {path}: expected 64 hex digits. "
+                    + $"Restore the file from a backup, because private notes cannot be decrypted without it."
             );
     }
 
-    /// <summary>The bytes of an exported key; null when it is none.</summary>
+    /// <summary>Parses an exported key. Returns null if the key is invalid.</summary>
     public static byte[]? Parse(string exported) =>
         exported.Length == 2 * KeyBytes && exported.All(char.IsAsciiHexDigit) ? Convert.FromHexString(exported) : null;
 
-    /// <summary>Takes another key from now on.</summary>
+    /// <summary>Replaces the key and persists the new key.</summary>
     public void Replace(byte[] secret)
     {
         if (_path is not null)
@@ -63,11 +64,11 @@ internal sealed class PrivateNotes : IDisposable
         _secret = new Secret(secret);
     }
 
-    /// <summary>The scope of a session's private notes: without the key nobody can tell which session it is.</summary>
+    /// <summary>Returns the scope of a session's private notes. The scope cannot be linked to the session without the key.</summary>
     public MemoryScope ScopeOf(string author, SessionId session) =>
         new(author, Convert.ToHexStringLower(HMACSHA256.HashData(_secret.Bytes, Encoding.UTF8.GetBytes("scope\n" + session.Value)), 0, MemoryScope.Bytes));
 
-    /// <summary>Seals a note.</summary>
+    /// <summary>Pads and encrypts a note's content.</summary>
     public byte[] Seal(MemoryScope scope, MemoryContent content)
     {
         var size = content.CalculateSize();
@@ -78,7 +79,7 @@ internal sealed class PrivateNotes : IDisposable
         return [.. nonce, .. Aead.Encrypt(_secret.Key, nonce, AssociatedDataOf(scope), padded.ToByteArray())];
     }
 
-    /// <summary>Opens a note; null when it was sealed under another key or for another place.</summary>
+    /// <summary>Decrypts a note's content. Returns null if the note was encrypted with another key or for another scope.</summary>
     public MemoryContent? Open(MemoryScope scope, ReadOnlySpan<byte> sealedContent)
     {
         if (sealedContent.Length <= Aead.NonceSize + Aead.TagSize)

@@ -4,22 +4,22 @@ using Hyperspace.Actors.Memory.Records;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>Finds notes.</summary>
+/// <summary>Searches the indexed notes.</summary>
 internal sealed partial class MemoryIndex
 {
-    // What a word counts in the note before, there if that is a question, in the one after, and in the second one before.
+    // The weight of a word in the previous note, in the previous note if that is a question, in the next note, and in the note two before.
     private const float Previous = 0.5f;
     private const float Asked = 1;
     private const float Next = 0.4f;
     private const float SecondPrevious = 0.4f;
 
-    // Whoever is this close to the last place is looked at.
+    // Notes this close to the cutoff are still scored, to allow for rounding errors.
     private const float Rounding = 0.999f;
 
-    // Postings of a word whose notes are fetched from memory at once.
+    // The number of postings whose notes are prefetched together.
     private const int Together = 32;
 
-    // Room for counts of postings that stays for the next question.
+    // The maximum buffer capacity for posting counts that is retained between queries.
     private const int MaxKeptCounts = 1 << 18;
 
     private static readonly Comparer<(float Score, string Id)> Places = Comparer<(float Score, string Id)>.Create(
@@ -29,22 +29,22 @@ internal sealed partial class MemoryIndex
     private readonly ScoreSums _noteScores = new();
     private readonly ScoreSums _scopeScores = new();
 
-    // Each posting that was counted.
+    // One entry for each posting counted in the current query.
     private readonly List<(int Scope, int Term, int Count)> _ofScopes = [];
 
-    /// <summary>Finds notes of all vnodes that have words of a question.</summary>
-    /// <param name="terms">Its words.</param>
-    /// <param name="isWanted">Which notes may be candidates; the others only count.</param>
-    /// <param name="limit">Most candidates.</param>
+    /// <summary>Searches all vnodes for notes that contain any of the query's terms.</summary>
+    /// <param name="terms">The query's terms.</param>
+    /// <param name="isWanted">Selects the notes that can be candidates. Other notes contribute only to the counts.</param>
+    /// <param name="limit">The maximum number of candidates.</param>
     public RecallAnswer Search(IReadOnlyList<uint> terms, Func<NoteInfo, bool> isWanted, int limit) =>
         Search(terms, QueriedVnodes.All, isWanted, limit, CancellationToken.None);
 
-    /// <summary>Finds notes that have words of a question.</summary>
-    /// <param name="terms">Its words.</param>
-    /// <param name="vnodes">Where.</param>
-    /// <param name="isWanted">Which notes may be candidates; the others only count.</param>
-    /// <param name="limit">Most candidates.</param>
-    /// <param name="cancellationToken">Ends it before it has begun.</param>
+    /// <summary>Searches the given vnodes for notes that contain any of the query's terms.</summary>
+    /// <param name="terms">The query's terms.</param>
+    /// <param name="vnodes">The vnodes to search.</param>
+    /// <param name="isWanted">Selects the notes that can be candidates. Other notes contribute only to the counts.</param>
+    /// <param name="limit">The maximum number of candidates.</param>
+    /// <param name="cancellationToken">A token that is checked only before the search starts.</param>
     public RecallAnswer Search(IReadOnlyList<uint> terms, QueriedVnodes vnodes, Func<NoteInfo, bool> isWanted, int limit, CancellationToken cancellationToken)
     {
         lock (_gate)
@@ -75,7 +75,7 @@ internal sealed partial class MemoryIndex
             var answer = new RecallAnswer(counted.Notes, counted.Scopes, Candidates(best, postings));
             if (_ofScopes.Capacity > MaxKeptCounts)
             {
-                // A rare question about very common words.
+                // Release the memory after an occasional query with very common words.
                 _ofScopes.Clear();
                 _ofScopes.TrimExcess();
             }
@@ -102,7 +102,7 @@ internal sealed partial class MemoryIndex
         return (new DocumentCounts(sum.Notes, sum.LengthAround, new long[terms]), new DocumentCounts(sum.Scopes, sum.Length, new long[terms]));
     }
 
-    /// <summary>Adds a term to the scores. Returns how many notes and scopes have it, of the vnodes that are counted.</summary>
+    /// <summary>Adds a term to the scores. Returns the number of notes and scopes in the counted vnodes that contain the term.</summary>
     private (int Notes, int Scopes) AddTerm(List<ArraySegment<ulong>> postings, int term, QueriedVnodes vnodes)
     {
         var entries = CollectionsMarshal.AsSpan(_entries);
@@ -113,7 +113,7 @@ internal sealed partial class MemoryIndex
         {
             for (var rest = part.AsSpan(); rest.Length > 0; rest = rest[Math.Min(Together, rest.Length)..])
             {
-                // The memory is asked for all of them at once, not for one after the other.
+                // Prefetch the whole batch, so that the memory loads overlap.
                 var count = 0;
                 foreach (var posting in rest[..Math.Min(Together, rest.Length)])
                 {
@@ -140,7 +140,9 @@ internal sealed partial class MemoryIndex
         return (notes, scopes);
     }
 
-    /// <summary>Adds a term that a note has to the note, its neighbours and its scope. Returns how many notes and scopes had it not before.</summary>
+    /// <summary>
+    /// Adds a posting to the scores of its note, the adjacent notes and its scope. Returns the number of notes and scopes that did not have the term before.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private (int Notes, int Scopes) AddPosting(ulong posting, int term, Span<Entry> entries)
     {
@@ -163,7 +165,7 @@ internal sealed partial class MemoryIndex
         return (more, _scopeScores.Add(entry.Scope, count));
     }
 
-    /// <summary>The best notes by the counts of this index, best first.</summary>
+    /// <summary>Returns the top notes according to this index's own counts, best first.</summary>
     private List<int> Best(Func<NoteInfo, bool> isWanted, int limit)
     {
         var best = new PriorityQueue<int, (float Score, string Id)>(Math.Min(limit, 2 * MemoryLimits.MaxFound) + 1, Places);
@@ -173,7 +175,7 @@ internal sealed partial class MemoryIndex
         {
             if (_noteScores[number] < leastOfNote)
             {
-                // Not even the best scope would help it.
+                // The note cannot reach the cutoff even with the best scope score.
                 continue;
             }
 
@@ -196,7 +198,7 @@ internal sealed partial class MemoryIndex
         return [.. best.UnorderedItems.OrderByDescending(item => item.Priority, Places).Select(item => item.Element)];
     }
 
-    /// <summary>What whoever asks needs to score these notes again, with the counts of all peers.</summary>
+    /// <summary>Builds candidates with the data that the caller needs to rescore the notes against the counts of all peers.</summary>
     private List<Candidate> Candidates(IEnumerable<int> numbers, List<ArraySegment<ulong>>[] postings)
     {
         var (candidates, ofScopes) = (new List<Candidate>(), new Dictionary<int, float[]>());
@@ -223,7 +225,7 @@ internal sealed partial class MemoryIndex
         return candidates;
     }
 
-    /// <summary>How often a note has a term, with what its neighbours add.</summary>
+    /// <summary>Returns a term's frequency in a note, including the weighted contribution of adjacent notes.</summary>
     private float FrequencyOf(List<ArraySegment<ulong>> postings, int number)
     {
         var entry = _entries[number];

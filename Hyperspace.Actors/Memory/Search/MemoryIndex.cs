@@ -4,26 +4,26 @@ using Hyperspace.Actors.Memory.Records;
 namespace Hyperspace.Actors.Memory.Search;
 
 /// <summary>
-/// Full-text index of notes of many vnodes. A note is found by its own words (BM25), with less weight by those of its neighbours in the scope, and a little
-/// by all of the scope: what was said before and after tells what "it" is. An answer has all words of the question before it (measured with LoCoMo,
-/// docs/benchmarks.md). Safe from any thread.
+/// A thread-safe full-text index of the notes of many vnodes. A note matches by its own words (BM25), with less weight by the words of adjacent notes in its
+/// scope, and slightly by the whole scope. The surrounding notes supply context, such as the subject of a pronoun. A note that follows a question inherits all
+/// words of that question. The weights were measured with LoCoMo (docs/benchmarks.md).
 /// </summary>
 internal sealed partial class MemoryIndex
 {
     private const int None = -1;
     private const int MinRemoved = 1024;
 
-    // The vnode of notes that were removed, which nobody asks.
+    // A sentinel vnode for removed notes, which is never searched.
     private const short Removed = MemoryLimits.Vnodes;
 
     private readonly Lock _gate = new();
     private readonly TermPostings _postings = new();
     private readonly List<Entry> _entries = [];
 
-    // Of each note; apart from the entries, since most words are looked up in some vnodes only: it is small enough for the processor's cache.
+    // The vnode of each note. Most searches cover only some vnodes, so this list is separate from the entries and small enough for the CPU cache.
     private readonly List<short> _vnodes = [];
 
-    // Of each note: its words and those of its neighbours.
+    // The word count of each note plus its adjacent notes.
     private readonly List<int> _lengthsAround = [];
     private readonly List<NoteInfo?> _notes = [];
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
@@ -33,7 +33,10 @@ internal sealed partial class MemoryIndex
     private readonly Totals[] _totals = new Totals[MemoryLimits.Vnodes];
     private int _removed;
 
-    /// <summary>Adds notes of one vnode, which makes searches quicker than one after the other: neighbours lie side by side, and are read together.</summary>
+    /// <summary>
+    /// Adds the notes of one vnode in scope order. Adjacent notes are then contiguous in memory, which makes searches faster than adding the notes
+    /// individually.
+    /// </summary>
     public void AddAll(IEnumerable<(NoteInfo Note, WordCounts Words)> notes)
     {
         lock (_gate)
@@ -45,7 +48,7 @@ internal sealed partial class MemoryIndex
         }
     }
 
-    /// <summary>Adds a note, unless it is there.</summary>
+    /// <summary>Adds a note unless it is already indexed.</summary>
     public void Add(NoteInfo note, WordCounts words)
     {
         lock (_gate)
@@ -79,7 +82,7 @@ internal sealed partial class MemoryIndex
         }
     }
 
-    /// <summary>Removes a note, if it is there, and with it what it added to its neighbours.</summary>
+    /// <summary>Removes a note, if present, and its contribution to adjacent notes.</summary>
     public void Remove(string id)
     {
         lock (_gate)
@@ -111,7 +114,7 @@ internal sealed partial class MemoryIndex
         {
             if (_totals[vnode].Notes > 0)
             {
-                // The last ones first, which moves no others.
+                // Remove from the end, so that no other entries have to shift.
                 var ids = _scopes.Values.Where(scope => scope.Vnode == vnode).SelectMany(scope => scope.Numbers.Keys.Reverse()).Select(place => place.Id);
                 ids.ToList().ForEach(Remove);
             }
@@ -154,7 +157,7 @@ internal sealed partial class MemoryIndex
         }
     }
 
-    /// <summary>Measures the notes whose length depends on what lies between these two.</summary>
+    /// <summary>Recomputes the context lengths that are affected by a change between two notes.</summary>
     private void MeasureNear(int previous, int next)
     {
         Measure(previous);
@@ -178,7 +181,7 @@ internal sealed partial class MemoryIndex
 
     private int WordsOf(int number) => number == None ? 0 : _entries[number].Length;
 
-    /// <summary>Numbers the notes that are there anew, so that nothing is left of the others.</summary>
+    /// <summary>Renumbers the remaining notes to reclaim the space of removed notes.</summary>
     private void Compact()
     {
         var (numbers, count) = (new int[_entries.Count], 0);
@@ -227,7 +230,7 @@ internal sealed partial class MemoryIndex
         }
     }
 
-    /// <summary>What a search needs of a note.</summary>
+    /// <summary>The per-note data that a search needs.</summary>
     private struct Entry()
     {
         public int Scope;
@@ -237,7 +240,7 @@ internal sealed partial class MemoryIndex
         public bool Asks;
     }
 
-    /// <summary>Of one vnode.</summary>
+    /// <summary>The note and word totals of one vnode.</summary>
     private struct Totals
     {
         public int Notes;
@@ -256,7 +259,9 @@ internal sealed partial class MemoryIndex
 
         public int Number { get; set; }
 
-        /// <summary>Its notes in their order; of two at one place, which an author makes that has lost its disk, by their ids.</summary>
+        /// <summary>
+        /// The scope's notes in sequence order. Notes with the same sequence number, which can occur after an author's disk loss, are ordered by id.
+        /// </summary>
         public SortedList<(ulong Seq, string Id), int> Numbers { get; } = new(Places);
 
         public int At(int index) => index >= 0 && index < Numbers.Count ? Numbers.Values[index] : None;

@@ -6,18 +6,18 @@ using Hyperspace.Contracts.Memory;
 namespace Hyperspace.Actors.Memory.Search;
 
 /// <summary>
-/// Has the user's model read what was found by its words, and orders it by both. An answer does not wait long: what the model has not read by then is
-/// ordered by its words, and read for the next question. Safe from any thread.
+/// Reranks keyword search results with the configured embedding model. A search waits only briefly for the model. Notes that are not embedded in time are
+/// ranked by keywords, and their embeddings are cached for later queries. This type is thread-safe.
 /// </summary>
-/// <param name="model">The model.</param>
-/// <param name="time">The time.</param>
-/// <param name="failed">Is told why the model gave no vector of a question.</param>
+/// <param name="model">The embedding model.</param>
+/// <param name="time">The time source.</param>
+/// <param name="failed">Called with the reason when a query cannot be embedded.</param>
 internal sealed class NoteReader(TextEmbedder model, TimeProvider time, Action<string> failed)
 {
-    /// <summary>How many notes the model reads for a question.</summary>
+    /// <summary>The number of notes that are reranked per query.</summary>
     public const int Candidates = 50;
 
-    /// <summary>How long an answer waits for the model.</summary>
+    /// <summary>The maximum time that a search waits for the model.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private const int MaxKept = 8192;
@@ -31,12 +31,12 @@ internal sealed class NoteReader(TextEmbedder model, TimeProvider time, Action<s
     private readonly Queue<string> _order = new();
     private int _waiting;
 
-    /// <summary>Whether it may read private notes: they do not leave this machine.</summary>
+    /// <summary>Whether private notes may be embedded. This requires a local model, because private notes must not leave this machine.</summary>
     public bool ReadsPrivate => model.IsOnThisMachine;
 
-    /// <summary>Orders notes.</summary>
-    /// <param name="question">The question.</param>
-    /// <param name="notes">The notes with their scores by words; 0: those that have none of its words.</param>
+    /// <summary>Reranks notes by keyword score and semantic similarity.</summary>
+    /// <param name="question">The query text.</param>
+    /// <param name="notes">The notes with their keyword scores. A score of 0 means that the note contains no query word.</param>
     public async Task<IReadOnlyList<MemoryNote>> OrderAsync(string question, IReadOnlyList<MemoryNote> notes)
     {
         var asked = AskAsync(ModelEmbedder.Cut(Redaction.Apply(question)));
@@ -47,7 +47,7 @@ internal sealed class NoteReader(TextEmbedder model, TimeProvider time, Action<s
         }
         catch (TimeoutException)
         {
-            // What is there by now counts.
+            // Use the embeddings that have completed so far.
         }
 
         var vector = asked.IsCompleted ? await asked.ConfigureAwait(false) : null;
@@ -70,7 +70,7 @@ internal sealed class NoteReader(TextEmbedder model, TimeProvider time, Action<s
         }
     }
 
-    /// <summary>The vectors of a note's parts, when they are there.</summary>
+    /// <summary>Returns the vectors of a note's chunks from the cache, or starts computing them.</summary>
     private Task<IReadOnlyList<float[]?>> Read(MemoryNote note)
     {
         lock (_gate)
@@ -105,7 +105,7 @@ internal sealed class NoteReader(TextEmbedder model, TimeProvider time, Action<s
         }
         catch (Exception)
         {
-            // The model is down, which is said with the question, or chokes on this text. The next question tries again.
+            // The model is down (reported when the query is embedded) or cannot process this text. The next query retries.
             lock (_gate)
             {
                 _read.Remove(note.Id);

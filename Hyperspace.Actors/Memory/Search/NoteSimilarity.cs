@@ -5,21 +5,24 @@ using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>How near notes are to a question by the vectors of a model, and what order that gives beside their words. Pure.</summary>
+/// <summary>Computes the embedding similarity between notes and a query, and combines it with keyword scores.</summary>
 internal static partial class NoteSimilarity
 {
-    // Most vectors of a note.
+    // The maximum number of vectors per note.
     private const int MaxParts = 8;
 
-    // What the nearest note has beside the best one by words, and what each note of the nearest session has. Weights of half to twice as much give nearly
-    // the same (measured with LoCoMo, docs/benchmarks.md).
+    // The bonus for the most similar note and for each note in the most similar session, relative to the best keyword score. Halving or doubling these weights
+    // gives nearly the same results (measured with LoCoMo, docs/benchmarks.md).
     private const double NoteShare = 0.6;
     private const double SessionShare = 0.4;
 
-    // From this share of all notes on a name is a common word.
+    // A name that occurs in more than this fraction of all notes is treated as a common word.
     private const double Frequent = 0.08;
 
-    /// <summary>What a model reads of a note: its sentences, in a long one several together. A note is as near as its nearest part.</summary>
+    /// <summary>
+    /// Splits a note into the chunks that are embedded: single sentences, or groups of sentences in a long note. A note's similarity is that of its most
+    /// similar chunk.
+    /// </summary>
     public static IReadOnlyList<string> PartsOf(string text)
     {
         var sentences = SentenceEnd().Split(text).Where(sentence => sentence.Any(char.IsLetterOrDigit)).ToList();
@@ -28,13 +31,13 @@ internal static partial class NoteSimilarity
     }
 
     /// <summary>
-    /// A question as a model reads it: without names that many notes have. A model takes a name for what the question is about, and finds everything that
-    /// has it.
+    /// Removes names that occur in many notes from a query before it is embedded. A model would otherwise treat such a name as the topic and match every note
+    /// that contains it.
     /// </summary>
-    /// <param name="question">The question.</param>
-    /// <param name="words">Cuts it into words.</param>
-    /// <param name="terms">Its words.</param>
-    /// <param name="items">How many notes have them.</param>
+    /// <param name="question">The query text.</param>
+    /// <param name="words">Splits the query into terms.</param>
+    /// <param name="terms">The query's terms.</param>
+    /// <param name="items">The number of notes that contain each term.</param>
     public static string WithoutNames(string question, NoteWords words, IReadOnlyList<uint> terms, DocumentCounts items)
     {
         var frequent = terms.Where((_, i) => items.WithTerm[i] > Frequent * items.Count).ToHashSet();
@@ -42,16 +45,16 @@ internal static partial class NoteSimilarity
         return words.OfQuestion(rest).Count == 0 ? question : rest;
     }
 
-    /// <summary>How near a note is: the cosine of its nearest part; null when it has none.</summary>
+    /// <summary>Returns the highest cosine similarity between a query and a note's chunks, or null if the note has no comparable vectors.</summary>
     public static double? Of(float[] question, IEnumerable<float[]> parts) =>
         parts.Where(part => part.Length == question.Length).Select(part => (double?)TensorPrimitives.Dot<float>(question, part)).Max();
 
     /// <summary>
-    /// Orders notes by their words and by how near they are. The best score stays what it is by words. A note without a word of the question (score 0) is
-    /// left out unless it is one of the nearest.
+    /// Reranks notes by keyword score and semantic similarity. The top score remains the best keyword score. A note with no query word (score 0) is dropped
+    /// unless it is among the most similar.
     /// </summary>
-    /// <param name="notes">The notes, with their scores by words.</param>
-    /// <param name="near">How near each is; null where that is not known: then it is taken for one like the others.</param>
+    /// <param name="notes">The notes with their keyword scores.</param>
+    /// <param name="near">The similarity of each note, or null if it is unknown. The mean is used for unknown values.</param>
     public static IReadOnlyList<MemoryNote> Order(IReadOnlyList<MemoryNote> notes, IReadOnlyList<double?> near)
     {
         var (mean, nearest) = (Math.Max(0, near.Average() ?? 0), Math.Max(0, near.Max() ?? 0));

@@ -2,19 +2,19 @@ using System.Collections.Frozen;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>A text as the search sees it.</summary>
-/// <param name="Terms">Its distinct words as hashes of their stems, and how often each comes.</param>
-/// <param name="Length">How many words it has.</param>
-/// <param name="Asks">Whether it ends with a question.</param>
+/// <summary>The term statistics of a note, as used by the search index.</summary>
+/// <param name="Terms">The hash of each distinct word stem and its frequency.</param>
+/// <param name="Length">The number of words.</param>
+/// <param name="Asks">Whether the text ends with a question mark.</param>
 internal sealed record WordCounts(IReadOnlyDictionary<uint, int> Terms, int Length, bool Asks);
 
-/// <summary>Cuts texts into words. The same on every peer, so that a question's words meet those of notes that others hold.</summary>
-/// <param name="stemmer">Their stems.</param>
+/// <summary>Splits texts into search terms. Tokenization is identical on every peer, so a query's terms match the notes that other peers store.</summary>
+/// <param name="stemmer">The stemmer that reduces words to their stems.</param>
 internal sealed class NoteWords(Stemmer stemmer)
 {
     private const int MaxWord = 32;
 
-    // From here on scripts write no spaces: two characters are a word.
+    // Scripts from this code point on are written without spaces, so each pair of characters is a word.
     private const char FirstUnspaced = '\u2E80';
     private const char FirstHangul = '\uAC00';
     private const char LastHangul = '\uD7A3';
@@ -30,10 +30,10 @@ internal sealed class NoteWords(Stemmer stemmer)
         StringComparer.Ordinal
     );
 
-    /// <summary>Whether a text ends with a question.</summary>
+    /// <summary>Returns whether a string ends with a question mark.</summary>
     public static bool IsQuestion(string text) => text.AsSpan().TrimEnd() is [.., '?' or '？' or '؟'];
 
-    /// <summary>The words of a note.</summary>
+    /// <summary>Counts the terms of a note.</summary>
     public WordCounts Count(string text)
     {
         var (terms, length) = (new Dictionary<uint, int>(), 0);
@@ -47,7 +47,7 @@ internal sealed class NoteWords(Stemmer stemmer)
         return new WordCounts(terms, length, IsQuestion(text));
     }
 
-    /// <summary>The distinct words of a question, in its order.</summary>
+    /// <summary>Returns the distinct terms of a query, in order of first occurrence.</summary>
     public IReadOnlyList<uint> OfQuestion(string text) => [.. Split(text).Select(stemmer.Hash).Distinct().Take(MemoryLimits.MaxTerms)];
 
     private static IEnumerable<string> Split(string text)

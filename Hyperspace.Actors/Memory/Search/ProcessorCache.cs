@@ -3,16 +3,16 @@ using System.Runtime.Intrinsics.X86;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>Tells the processor what will be needed, so that it waits for the memory once and not each time.</summary>
+/// <summary>Issues CPU prefetch hints, so that memory loads overlap instead of stalling one at a time.</summary>
 internal static class ProcessorCache
 {
-    /// <summary>Has a place of an array fetched. Without effect where the processor has no such instruction.</summary>
+    /// <summary>Prefetches an array element into the CPU cache. Does nothing on CPUs without SSE.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static unsafe void Fetch<T>(ref readonly T place)
     {
         if (Sse.IsSupported)
         {
-            // An array that is moved meanwhile is fetched in vain; nothing is read through the pointer.
+            // If the GC moves the array, the prefetch is merely wasted, because the pointer is never dereferenced.
             Sse.Prefetch0(Unsafe.AsPointer(ref Unsafe.AsRef(in place)));
         }
     }

@@ -1,13 +1,13 @@
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>The vnodes that a question is about.</summary>
+/// <summary>The set of vnodes that a query covers.</summary>
 internal sealed class QueriedVnodes
 {
     private readonly bool[] _asked = new bool[MemoryLimits.Vnodes + 1];
     private readonly bool[] _counted = new bool[MemoryLimits.Vnodes + 1];
 
-    /// <param name="counted">Those whose notes are counted, too.</param>
-    /// <param name="uncounted">Those that somebody else counts.</param>
+    /// <param name="counted">The vnodes that are searched and included in the document counts.</param>
+    /// <param name="uncounted">The vnodes that are searched but counted by another replica.</param>
     public QueriedVnodes(IEnumerable<int> counted, IEnumerable<int> uncounted)
     {
         foreach (var vnode in counted)
@@ -21,12 +21,12 @@ internal sealed class QueriedVnodes
         }
     }
 
-    /// <summary>All.</summary>
+    /// <summary>The set in which every vnode is searched and counted.</summary>
     public static QueriedVnodes All { get; } = new(Enumerable.Range(0, MemoryLimits.Vnodes), []);
 
-    /// <summary>Whether the notes of a vnode are wanted.</summary>
+    /// <summary>Returns whether a vnode is searched.</summary>
     public bool IsAsked(int vnode) => _asked[vnode];
 
-    /// <summary>Whether they are counted, too.</summary>
+    /// <summary>Returns whether a vnode is included in the document counts.</summary>
     public bool IsCounted(int vnode) => _counted[vnode];
 }

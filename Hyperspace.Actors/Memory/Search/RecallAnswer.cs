@@ -3,16 +3,16 @@ using Hyperspace.Actors.Memory.Records;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>What the score of a word needs to be the same whoever holds the documents.</summary>
-/// <param name="Count">How many documents there are.</param>
-/// <param name="Length">Words of all of them.</param>
-/// <param name="WithTerm">Of each term of the question: how many documents have it.</param>
+/// <summary>The corpus statistics that BM25 needs to score a term identically, regardless of which peer stores the documents.</summary>
+/// <param name="Count">The number of documents.</param>
+/// <param name="Length">The total number of words in all documents.</param>
+/// <param name="WithTerm">For each query term, the number of documents that contain it.</param>
 internal sealed record DocumentCounts(long Count, long Length, long[] WithTerm)
 {
-    /// <summary>No documents.</summary>
+    /// <summary>Returns the counts of an empty corpus.</summary>
     public static DocumentCounts None(int terms) => new(0, 0, new long[terms]);
 
-    /// <summary>All together.</summary>
+    /// <summary>Adds up the counts of several corpora.</summary>
     public static DocumentCounts Sum(IEnumerable<DocumentCounts> some, int terms)
     {
         var (count, length, withTerm) = (0L, 0L, new long[terms]);
@@ -28,16 +28,16 @@ internal sealed record DocumentCounts(long Count, long Length, long[] WithTerm)
         return new DocumentCounts(count, length, withTerm);
     }
 
-    /// <summary>What the length of a document does to its score.</summary>
+    /// <summary>The document length normalization for this corpus.</summary>
     public LengthNorm Norm => new((double)Count / Math.Max(1, Length));
 
-    /// <summary>What a term counts: the more, the fewer documents have it.</summary>
-    /// <param name="term">Its place in the question.</param>
+    /// <summary>Returns a term's inverse document frequency, which is higher for rarer terms.</summary>
+    /// <param name="term">The index of the term in the query.</param>
     public double RarityOf(int term) => Math.Max(0, Math.Log(1 + ((Count - WithTerm[term] + 0.5) / (WithTerm[term] + 0.5))));
 
-    /// <summary>The BM25 of one of them.</summary>
-    /// <param name="frequencies">Of each term: how often it is there.</param>
-    /// <param name="length">Its words.</param>
+    /// <summary>Returns the BM25 score of one document.</summary>
+    /// <param name="frequencies">The frequency of each query term in the document.</param>
+    /// <param name="length">The number of words in the document.</param>
     public double Score(ReadOnlySpan<float> frequencies, int length)
     {
         var (score, norm) = (0.0, Norm);
@@ -50,60 +50,60 @@ internal sealed record DocumentCounts(long Count, long Length, long[] WithTerm)
     }
 }
 
-/// <summary>How BM25 weighs a term's frequency by the length of the document.</summary>
-/// <param name="DocumentsPerWord">One by their mean length.</param>
+/// <summary>The BM25 normalization of term frequency by document length.</summary>
+/// <param name="DocumentsPerWord">The reciprocal of the mean document length.</param>
 internal readonly record struct LengthNorm(double DocumentsPerWord)
 {
     private const double Saturation = 1.2;
     private const double LengthShare = 0.75;
 
-    /// <summary>What a frequency counts: ever less the more there are.</summary>
+    /// <summary>Returns the BM25 weight of a term frequency, which grows with diminishing returns.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public double Saturate(float frequency, int length) =>
         frequency * (Saturation + 1) / (frequency + (Saturation * (1 - LengthShare)) + (length * (Saturation * LengthShare * DocumentsPerWord)));
 }
 
-/// <summary>An item that has words of the question, with what its score needs.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Frequencies">Of each term: how often it is in the item, and with less weight in its neighbours.</param>
-/// <param name="Length">Words of the item and its neighbours.</param>
-/// <param name="ScopeFrequencies">Of each term: how often it is in the item's scope.</param>
-/// <param name="ScopeLength">Words of the scope.</param>
-/// <param name="Asks">Whether it is a question itself.</param>
+/// <summary>A note that matches a query, with the data needed to score it.</summary>
+/// <param name="Id">The note's envelope id.</param>
+/// <param name="Frequencies">The frequency of each query term in the note, plus its down-weighted frequency in adjacent notes.</param>
+/// <param name="Length">The number of words in the note and its adjacent notes.</param>
+/// <param name="ScopeFrequencies">The frequency of each query term in the note's scope.</param>
+/// <param name="ScopeLength">The number of words in the scope.</param>
+/// <param name="Asks">Whether the note is itself a question.</param>
 internal sealed record Candidate(string Id, float[] Frequencies, int Length, float[] ScopeFrequencies, int ScopeLength, bool Asks)
 {
-    /// <summary>The id of the note that replaces it; null: none does.</summary>
+    /// <summary>The id of the note that replaces this note, or null if it was not replaced.</summary>
     public string? ReplacedBy { get; init; }
 
-    /// <summary>The note, where this peer has it; null when another peer found it.</summary>
+    /// <summary>The note's metadata if it was found locally, or null if another peer found it.</summary>
     public NoteInfo? Note { get; init; }
 }
 
-/// <summary>The answer of one index.</summary>
-/// <param name="Items">Of its items, whose length is that of an item with its neighbours.</param>
-/// <param name="Scopes">Of its scopes.</param>
-/// <param name="Candidates">The best ones by its own counts.</param>
+/// <summary>The search result from one index.</summary>
+/// <param name="Items">The counts over the index's notes, where a note's length includes its adjacent notes.</param>
+/// <param name="Scopes">The counts over the index's scopes.</param>
+/// <param name="Candidates">The top candidates according to the index's own counts.</param>
 internal sealed record RecallAnswer(DocumentCounts Items, DocumentCounts Scopes, IReadOnlyList<Candidate> Candidates)
 {
-    /// <summary>What a note that is a question counts: who asks looks for an answer.</summary>
+    /// <summary>The score multiplier for a note that is a question. The multiplier is below 1 because a search looks for answers.</summary>
     public const double QuestionWeight = 0.8;
 
-    // What a scope that fits adds to each of its items.
+    // The weight of the scope's score, which is added to each note in the scope.
     private const double ScopeShare = 0.4;
 
-    /// <summary>The score of an item out of its own and its scope's, each relative to the best.</summary>
+    /// <summary>Combines a note's own score with its scope's score. Both inputs are relative to the best score of their kind.</summary>
     public static double ScoreOf(double item, double scope, bool asks) => (item + (ScopeShare * scope)) * (asks ? QuestionWeight : 1);
 
-    /// <summary>The least that an item needs of its own for a score, if its scope is the best one.</summary>
+    /// <summary>Returns the minimum own score that a note needs to reach a combined score, assuming the best scope score.</summary>
     public static double LeastItem(double score) => score - ScopeShare;
 
-    /// <summary>Nothing.</summary>
+    /// <summary>Returns an empty result.</summary>
     public static RecallAnswer None(int terms) => new(DocumentCounts.None(terms), DocumentCounts.None(terms), []);
 
-    /// <summary>Its candidates only, since the same documents are counted elsewhere.</summary>
+    /// <summary>Returns the result with only its candidates, for use when the same documents are counted elsewhere.</summary>
     public RecallAnswer WithoutCounts(int terms) => None(terms) with { Candidates = Candidates };
 
-    /// <summary>The answers of several indexes, as one that had all their items would give it.</summary>
+    /// <summary>Merges the results of several indexes as if they came from one combined index.</summary>
     public static RecallAnswer Merge(IReadOnlyCollection<RecallAnswer> answers, int terms) =>
         new(
             DocumentCounts.Sum(answers.Select(answer => answer.Items), terms),
@@ -112,8 +112,8 @@ internal sealed record RecallAnswer(DocumentCounts Items, DocumentCounts Scopes,
         );
 
     /// <summary>
-    /// The best candidates, best first. The best one's score is the part of the question's words that it has, with those of its neighbours in part; those
-    /// of the others are relative to it. So 1 means that every word is there, and a low score that nothing fits.
+    /// Returns the top candidates, best first. The best candidate's score is the fraction of query terms that it contains, with partial credit for adjacent
+    /// notes. The other scores are relative to that score. A score of 1 means that every term matched, and a low top score means that no note matches well.
     /// </summary>
     public IReadOnlyList<(Candidate Candidate, double Score)> Rank(int limit)
     {

@@ -4,10 +4,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>Answers of the search as they travel between peers. Pure.</summary>
+/// <summary>Converts search results to and from the messages exchanged between peers.</summary>
 internal static class RecallWire
 {
-    /// <summary>Counts for the wire.</summary>
+    /// <summary>Converts document counts to their wire message.</summary>
     public static MemoryCounts Write(DocumentCounts counts) =>
         new()
         {
@@ -16,7 +16,7 @@ internal static class RecallWire
             WithTerm = { counts.WithTerm.Select(count => (uint)count) },
         };
 
-    /// <summary>A candidate with its record; null: without.</summary>
+    /// <summary>Converts a candidate to its wire message. The record is omitted if the envelope is null.</summary>
     public static MemoryCandidate Write(Candidate candidate, SignedEnvelope? envelope) =>
         new()
         {
@@ -30,13 +30,13 @@ internal static class RecallWire
             Asks = candidate.Asks,
         };
 
-    /// <summary>Counts of a peer; null when they cannot be true.</summary>
+    /// <summary>Parses a peer's document counts. Returns null if they are inconsistent.</summary>
     public static DocumentCounts? Read(MemoryCounts? counts, int terms) =>
         counts is not null && counts.WithTerm.Count == terms && counts.WithTerm.All(count => count <= counts.Count)
             ? new DocumentCounts(counts.Count, (long)Math.Min(counts.Length, long.MaxValue / 1024), [.. counts.WithTerm.Select(count => (long)count)])
             : null;
 
-    /// <summary>A candidate of a peer; null when it does not fit the question.</summary>
+    /// <summary>Parses a peer's candidate. Returns null if it is malformed or does not have one frequency per query term.</summary>
     public static Candidate? Read(MemoryCandidate candidate, int terms) =>
         candidate.Id.Length == 32
         && candidate.Frequencies.Count == terms

@@ -3,25 +3,22 @@ using System.Runtime.InteropServices;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>
-/// Adds up the BM25 of documents, one term of a question after the other. What it needs of each document is kept for the next question. For one thread at a
-/// time.
-/// </summary>
+/// <summary>Accumulates the BM25 scores of documents, one query term at a time. The buffers are reused across queries. This type is not thread-safe.</summary>
 internal sealed class ScoreSums
 {
-    // How many documents before it is needed a length is fetched from memory.
+    // The number of documents ahead at which a length is prefetched.
     private const int Ahead = 32;
 
     private readonly List<int> _found = [];
     private int[] _withTerm = [];
 
-    // Side by side, since both are needed together and mostly not in the processor's cache.
+    // Stored together, because both values are read together and are usually not in the CPU cache.
     private (float Frequency, float Score)[] _sums = [];
 
-    /// <summary>The documents that have any term.</summary>
+    /// <summary>The documents that contain at least one query term.</summary>
     public ReadOnlySpan<int> Found => CollectionsMarshal.AsSpan(_found);
 
-    /// <summary>How many documents have the present term.</summary>
+    /// <summary>The number of documents that contain the current term.</summary>
     public int WithTerm { get; private set; }
 
     /// <summary>The highest score.</summary>
@@ -30,11 +27,11 @@ internal sealed class ScoreSums
     /// <summary>The score of a document.</summary>
     public float this[int document] => _sums[document].Score;
 
-    /// <summary>Begins a question.</summary>
-    /// <param name="documents">How many documents there are.</param>
+    /// <summary>Starts a new query.</summary>
+    /// <param name="documents">The total number of documents.</param>
     public void Begin(int documents)
     {
-        // Another one may have broken off.
+        // The previous query may have been aborted.
         Clear();
         if (_sums.Length < documents)
         {
@@ -42,7 +39,7 @@ internal sealed class ScoreSums
         }
     }
 
-    /// <summary>Ends a question while the scores are still in the processor's cache.</summary>
+    /// <summary>Resets the scores. Call this method at the end of a query, while the scores are still in the CPU cache.</summary>
     public void Clear()
     {
         foreach (var document in Found)
@@ -59,11 +56,11 @@ internal sealed class ScoreSums
         (WithTerm, Best) = (0, float.Epsilon);
     }
 
-    /// <summary>Has a document's sums fetched into the processor's cache, where they will be needed soon.</summary>
+    /// <summary>Prefetches a document's sums into the CPU cache.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Fetch(int document) => ProcessorCache.Fetch(ref _sums[document]);
 
-    /// <summary>Adds to how often a document has the present term. Returns 1 when it had none before, else 0.</summary>
+    /// <summary>Adds to a document's frequency of the current term. Returns 1 if this is the term's first occurrence in the document, or 0 otherwise.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Add(int document, float frequency)
     {
@@ -78,10 +75,10 @@ internal sealed class ScoreSums
         return isFirst;
     }
 
-    /// <summary>Adds what the present term counts to the scores, and goes on to the next one.</summary>
-    /// <param name="counts">Of all documents.</param>
-    /// <param name="term">The present term's place in the question.</param>
-    /// <param name="lengths">The words of each document.</param>
+    /// <summary>Adds the current term's contribution to the scores and advances to the next term.</summary>
+    /// <param name="counts">The counts over all documents.</param>
+    /// <param name="term">The index of the current term in the query.</param>
+    /// <param name="lengths">The number of words in each document.</param>
     public void EndTerm(DocumentCounts counts, int term, ReadOnlySpan<int> lengths)
     {
         var (rarity, norm, sums, best) = (counts.RarityOf(term), counts.Norm, _sums, Best);

@@ -4,9 +4,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Memory.Search;
 
-/// <summary>
-/// The stems of words: what SQLite's full-text search (FTS5) makes of them by its tokenizers <c>porter</c> and <c>unicode61</c>. Safe from any thread.
-/// </summary>
+/// <summary>Stems words with the <c>porter</c> and <c>unicode61</c> tokenizers of SQLite's full-text search (FTS5). This type is thread-safe.</summary>
 internal sealed class Stemmer : IDisposable
 {
     private const int MaxKnown = 65_536;
@@ -23,7 +21,7 @@ internal sealed class Stemmer : IDisposable
     private readonly SqliteCommand _read;
     private readonly SqliteCommand _delete;
 
-    /// <summary>Makes one, which takes a moment.</summary>
+    /// <summary>Creates a stemmer. Construction is relatively slow because it opens an in-memory SQLite database.</summary>
     public Stemmer()
     {
         _insert = _connection.Command("INSERT INTO words (rowid, word) VALUES (1, $word)", ("$word", ""));
@@ -31,8 +29,8 @@ internal sealed class Stemmer : IDisposable
         _delete = _connection.Command("DELETE FROM words WHERE rowid = 1");
     }
 
-    /// <summary>The FNV-1a hash (32 bits) of a word's stem.</summary>
-    /// <param name="word">Letters and digits, lower-case.</param>
+    /// <summary>Returns the 32-bit FNV-1a hash of a word's stem.</summary>
+    /// <param name="word">A lowercase word of letters and digits.</param>
     public uint Hash(string word)
     {
         lock (_gate)

@@ -3,34 +3,34 @@ using System.Runtime.InteropServices;
 namespace Hyperspace.Actors.Memory.Search;
 
 /// <summary>
-/// Which items have which terms, and how often: 8 bytes each, in sorted parts that are merged when they are of like size, the latest beside them. For one
-/// thread at a time.
+/// An inverted index from terms to items and frequencies, with 8 bytes per posting. New postings are buffered, then stored in sorted segments that are merged
+/// when they reach a similar size. This type is not thread-safe.
 /// </summary>
 internal sealed class TermPostings
 {
-    /// <summary>Highest number of an item.</summary>
+    /// <summary>The highest supported item number.</summary>
     public const int MaxItem = (1 << ItemBits) - 1;
 
     private const int ItemBits = 27;
     private const int CountBits = 32 - ItemBits;
     private const int MaxCount = (1 << CountBits) - 1;
 
-    // Each question looks at all of them.
+    // Every query scans the whole buffer, so it is kept small.
     private const int MaxLatest = 1024;
 
-    // A part has at least so many times as much as the next one.
+    // Each segment is at least this many times larger than the next.
     private const int Ratio = 4;
 
     private readonly List<ulong> _latest = [];
     private readonly List<ulong[]> _parts = [];
 
-    /// <summary>The item of a posting.</summary>
+    /// <summary>Returns the item number of a posting.</summary>
     public static int ItemOf(ulong posting) => (int)((uint)posting >> CountBits);
 
-    /// <summary>How often it has the term, at most 31.</summary>
+    /// <summary>Returns the term frequency of a posting, which is capped at 31.</summary>
     public static int CountOf(ulong posting) => (int)(posting & MaxCount);
 
-    /// <summary>How often an item is among the postings of one term.</summary>
+    /// <summary>Returns an item's term frequency from the postings of one term, or 0 if the item is not in them.</summary>
     public static int CountOf(IReadOnlyList<ArraySegment<ulong>> postings, int item)
     {
         foreach (var part in postings)
@@ -45,7 +45,7 @@ internal sealed class TermPostings
         return 0;
     }
 
-    /// <summary>Adds an item, whose number is higher than all before.</summary>
+    /// <summary>Adds an item's terms. The item number must be higher than all previous numbers.</summary>
     public void Add(int item, IReadOnlyDictionary<uint, int> terms)
     {
         foreach (var (term, count) in terms)
@@ -69,8 +69,8 @@ internal sealed class TermPostings
         _parts.Add(part);
     }
 
-    /// <summary>Gives items other numbers, in the same order.</summary>
-    /// <param name="numbers">The new number of each; negative: it is gone.</param>
+    /// <summary>Assigns new numbers to the items, preserving their order.</summary>
+    /// <param name="numbers">The new number of each item. A negative number removes the item.</param>
     public void Renumber(int[] numbers)
     {
         for (var i = 0; i < _parts.Count; i++)
@@ -84,13 +84,13 @@ internal sealed class TermPostings
         _latest.AddRange(latest);
     }
 
-    /// <summary>The postings of a term, by their items. No part is empty.</summary>
+    /// <summary>Returns the postings of a term as non-empty segments, ordered by item.</summary>
     public List<ArraySegment<ulong>> Of(uint term)
     {
         var (found, first) = (new List<ArraySegment<ulong>>(_parts.Count + 1), (ulong)term << 32);
         foreach (var part in _parts)
         {
-            // No posting is the first one possible, which would count 0.
+            // The search key has a frequency of 0, so it never equals a real posting.
             var start = ~part.AsSpan().BinarySearch(first);
             var end = part.AsSpan(start).BinarySearch(first | uint.MaxValue);
             var length = end < 0 ? ~end : end + 1;

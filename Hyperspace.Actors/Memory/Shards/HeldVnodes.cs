@@ -5,27 +5,27 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// The records that this peer holds, as its <see cref="MemoryShardActor"/>s have them, and their full-text index: one for all vnodes, since a question is
-/// about hundreds of them. Searches run beside the actors, on the thread of whoever asks.
+/// The records of the vnodes that this peer hosts, as loaded by each <see cref="MemoryShardActor"/>, and their full-text index. All vnodes share one index,
+/// because a query covers hundreds of them. Searches run outside the actors, on the caller's thread.
 /// </summary>
-/// <param name="store">Where the records' bytes are.</param>
-/// <param name="time">The time.</param>
+/// <param name="store">The store that holds the records' bytes.</param>
+/// <param name="time">The time source.</param>
 internal sealed class HeldVnodes(INoteStore store, TimeProvider time)
 {
-    // Of one answer: a call between peers has at most 4 MiB.
+    // The limit for the records in one reply. An RPC message between peers is limited to 4 MiB.
     private const int MaxReplyBytes = 1024 * 1024;
 
     private readonly MemorySet?[] _records = new MemorySet?[MemoryLimits.Vnodes];
 
-    /// <summary>The index.</summary>
+    /// <summary>The full-text index of all hosted vnodes.</summary>
     public MemoryIndex Index { get; } = new();
 
-    /// <summary>A shard has read its records, which are searched from now on.</summary>
+    /// <summary>Registers the records that a shard has loaded, so that searches use them.</summary>
     public void Open(int vnode, MemorySet records) => Volatile.Write(ref _records[vnode], records);
 
-    /// <summary>The best notes, ready to be sent.</summary>
-    /// <param name="request">The question.</param>
-    /// <param name="cancellationToken">Ends it when nobody waits any more.</param>
+    /// <summary>Searches the hosted vnodes and returns the top notes as a wire reply.</summary>
+    /// <param name="request">The search request.</param>
+    /// <param name="cancellationToken">A token that is canceled when the caller stops waiting.</param>
     public MemoryRecallReply Search(MemoryRecallRequest request, CancellationToken cancellationToken)
     {
         var nowMs = (ulong)time.GetUtcNow().ToUnixTimeMilliseconds();

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
-/// <summary>Records, and the shards that they are for.</summary>
+/// <summary>Enforces the storage quota and routes records to their shards.</summary>
 internal sealed partial class MemoryHolderActor
 {
     private void ReceivesOfShards()
@@ -26,7 +26,7 @@ internal sealed partial class MemoryHolderActor
             }
 
             Sender.Tell(
-                granted.Failure is null ? Akka.Done.Instance : new Refusal(ErrorCodes.JournalFailed, "The room could not be written down: " + granted.Failure)
+                granted.Failure is null ? Akka.Done.Instance : new Refusal(ErrorCodes.JournalFailed, "Failed to persist the quota grant: " + granted.Failure)
             );
         });
         Receive<ShardMessages.Compare>(compare =>
@@ -70,7 +70,7 @@ internal sealed partial class MemoryHolderActor
     {
         if (!_services.IsHolder || !_ring.LineOf(put.Vnode).Contains(_services.Self))
         {
-            Sender.Tell(new Refusal(ErrorCodes.NotFound, "This peer does not hold that vnode; ask those that are in line for it."));
+            Sender.Tell(new Refusal(ErrorCodes.NotFound, "This peer does not host the vnode. Send the records to a peer in the vnode's preference list."));
             return;
         }
 
@@ -89,7 +89,7 @@ internal sealed partial class MemoryHolderActor
         {
             _shards[vnode] = shard = Context.ActorOf(ActorProps.Of(() => new MemoryShardActor(vnode, _services)));
 
-            // One that could not write starts again with what is on the disk. One that can't read that either stops, until it is needed again.
+            // A shard that fails to write restarts from disk. If it cannot read either, it stops until it is needed again.
             Context.WatchWith(shard, new ShardStopped(vnode));
         }
 

@@ -12,22 +12,22 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Knows which peers hold which vnodes, and hosts a <see cref="MemoryShardActor"/> for each vnode of this one. Has them fetch what other holders have
-/// besides, and drops vnodes that others hold now. Serves puts and questions of other peers.
+/// Tracks replica placement and hosts a <see cref="MemoryShardActor"/> for each vnode assigned to this peer. The actor directs shards to fetch missing records
+/// from other replicas, and drops vnodes that have been handed off. The actor also serves put and sync requests from other peers.
 /// </summary>
 internal sealed partial class MemoryHolderActor : HandlerActor, IWithTimers
 {
-    // Each peer announces itself to all: the more there are, the rarer.
+    // Every peer announces itself to all other peers, so the interval grows with the number of peers.
     private static readonly TimeSpan IntervalPerHolder = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromMinutes(5);
 
-    // A crash costs this peer that much of its own uptime.
+    // A crash loses up to this much of this peer's own recorded uptime.
     private static readonly TimeSpan SaveInterval = TimeSpan.FromHours(1);
 
-    // Contents change with every note; who is asked does not depend on the last of them.
+    // Vnode contents change with every note, and query routing does not need the very latest state.
     private static readonly TimeSpan PublishDelay = TimeSpan.FromMilliseconds(200);
 
-    // How often a neighbour is asked what it holds that does not answer.
+    // The maximum number of announcement requests to a neighbor that does not respond.
     private const int MaxTries = 4;
 
     private readonly MemoryServices _services;
@@ -101,7 +101,7 @@ internal sealed partial class MemoryHolderActor : HandlerActor, IWithTimers
         {
             if (asked.Announcement is not { } bytes)
             {
-                // It may be busy, or no peer of ours at all.
+                // The peer may be busy, or may not be a Hyperspace peer.
                 _unanswered[asked.Peer] = asked.TriesLeft;
             }
             else if (Announcements.OpenOf(asked.Peer, bytes, _services.Time.GetUtcNow()) is { } announcement)
@@ -149,11 +149,11 @@ internal sealed partial class MemoryHolderActor : HandlerActor, IWithTimers
             Publish();
         }
 
-        // Also from one that leaves: it may have what others lack.
+        // Also pull from a peer that is leaving, because it may have records that other replicas lack.
         PullFrom(holder);
     }
 
-    /// <summary>Computes who holds what from now on, and has this peer's new vnodes filled.</summary>
+    /// <summary>Recomputes replica placement and schedules a fetch of the vnodes newly assigned to this peer.</summary>
     private void Place()
     {
         var holders = _table.Holders.Values.Select(holder => new RingMember(holder.Peer, holder.VerifiedRange ?? holder.Range)).ToList();
@@ -181,8 +181,8 @@ internal sealed partial class MemoryHolderActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Fetches what a holder has and this peer should keep. Not while the ring changes: a peer that joins knows one other at first, and would take all notes
-    /// for its own.
+    /// Fetches the records that another replica has and this peer should store. Does nothing while the ring is changing, because a joining peer initially sees
+    /// only one other peer and would claim every vnode.
     /// </summary>
     private void PullFrom(Holder holder)
     {
@@ -236,7 +236,7 @@ internal sealed partial class MemoryHolderActor : HandlerActor, IWithTimers
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
         {
-            _log.Warning("It is not known which holders of vnodes are mostly online; they are watched anew: {0}", e.Message);
+            _log.Warning("Failed to load the uptimes of replica peers; observation restarts from scratch: {0}", e.Message);
         }
 
         _saved = _services.Time.GetUtcNow();
@@ -252,7 +252,7 @@ internal sealed partial class MemoryHolderActor : HandlerActor, IWithTimers
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log.Warning("How long holders of vnodes were online could not be written; it is tried again in {0}: {1}", SaveInterval, e.Message);
+            _log.Warning("Failed to save the uptimes of replica peers; retrying in {0}: {1}", SaveInterval, e.Message);
         }
     }
 

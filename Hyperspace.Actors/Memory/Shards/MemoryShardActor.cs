@@ -14,8 +14,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// One vnode that this peer holds: its records, whose texts it puts into the peer's full-text index. Records are acknowledged once they are on the disk,
-/// and what another holder has besides is fetched from it.
+/// The replica of one vnode on this peer. The actor stores the vnode's records and adds their text to the peer's full-text index. Records are acknowledged once
+/// they are on disk, and missing records are fetched from other replicas.
 /// </summary>
 internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 {
@@ -48,7 +48,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         {
             if (drop.Content != Content)
             {
-                // More came in meanwhile.
+                // The records changed after the drop was requested.
                 return;
             }
 
@@ -59,7 +59,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
             TellContent(gone);
         });
         Receive<ExpiryDue>(_ => Expire());
-        Receive<WriteFailed>(failed => throw new IOException($"Vnode {_vnode} could not be written and is read again.", failed.Cause));
+        Receive<WriteFailed>(failed => throw new IOException($"Failed to write vnode {_vnode}; reloading it.", failed.Cause));
     }
 
     private VnodeContent Content => new(_records.Count, _records.Fingerprint);
@@ -93,7 +93,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
             }
         }
 
-        // Before the answer, so that the next note of its author finds the room taken.
+        // Update the quota before replying, so that the author's next note is checked against the new usage.
         if (added.Count + removed.Count > 0)
         {
             TellContent(
@@ -103,11 +103,11 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
             );
         }
 
-        // Also when all were there: an earlier write of them may still be under way, and changes are written in order.
+        // Write even if all records were already present. An earlier write of them may still be in flight, and writes complete in order.
         OnWritten(_services.Store.WriteAsync(new MemoryChange(_vnode, added, [.. removed.Select(note => note.Id)])), Sender);
     }
 
-    /// <summary>Deletes notes whose time is over.</summary>
+    /// <summary>Deletes expired notes.</summary>
     private void Expire()
     {
         var now = (ulong)_services.Time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -120,22 +120,22 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Answers once a write has ended. What is in memory is ahead of the disk until then.</summary>
+    /// <summary>Replies to the caller once a write has completed. Until then, the in-memory state is ahead of the disk.</summary>
     private void OnWritten(Task write, IActorRef asker) =>
         WrittenAsync(write)
             .PipeTo(asker, Self, failure: e =>
             {
                 if (e is DatabaseException)
                 {
-                    // The file has it, as memory does: reading it again would mend nothing.
-                    return new Refusal(ErrorCodes.JournalFailed, "The holder could not write to its database.");
+                    // The local file and the in-memory state both have the change, so reloading would not help.
+                    return new Refusal(ErrorCodes.JournalFailed, "The replica peer could not write to its database.");
                 }
 
                 _writeFailures.Tell(new WriteFailed(e));
-                return new Refusal(ErrorCodes.JournalFailed, "The holder could not write to its disk.");
+                return new Refusal(ErrorCodes.JournalFailed, "The replica peer could not write to its disk.");
             });
 
-    // Sealed notes are their author's only, also when this peer is the author: it finds them in its own records.
+    // Replicas never decrypt private notes, even this peer's own, which are searched in its local notes instead.
     private MemorySet Empty()
     {
         _services.Held.Index.Clear(_vnode);
@@ -196,7 +196,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         _schedule.End();
         if (pulled.Failure is not null)
         {
-            _log.Info("Vnode {0} could not be compared with {1}: {2}", _vnode, pulled.Peer, pulled.Failure);
+            _log.Info("Failed to sync vnode {0} with {1}: {2}", _vnode, pulled.Peer, pulled.Failure);
         }
 
         PullNext();

@@ -5,40 +5,40 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
-/// <summary>What <see cref="MemoryHolderActor"/> and its <see cref="MemoryShardActor"/>s are told.</summary>
+/// <summary>The messages handled by <see cref="MemoryHolderActor"/> and its <see cref="MemoryShardActor"/> children.</summary>
 internal static class ShardMessages
 {
-    /// <summary>Keeps records of one vnode. Answered with <c>Done</c> when they are on the disk, or with a refusal.</summary>
+    /// <summary>Stores records of one vnode. The reply is <c>Done</c> once they are on disk, or a refusal.</summary>
     public sealed record Put(int Vnode, IReadOnlyList<MemoryRecord> Records);
 
-    /// <summary>Compares a vnode with that of a neighbour. Answered with <see cref="SetSyncReply"/>.</summary>
+    /// <summary>Compares a vnode with a neighbor's replica of it. The reply is <see cref="SetSyncReply"/>.</summary>
     public sealed record Compare(int Vnode, SetSyncRequest Request);
 
-    /// <summary>Which ids are not there. Answered with <see cref="MemoryMissingReply"/>.</summary>
+    /// <summary>Finds the record ids that a vnode is missing. The reply is <see cref="MemoryMissingReply"/>.</summary>
     public sealed record FindMissing(int Vnode, MemoryMissingRequest Request);
 
-    /// <summary>To a shard: fetches what another holder has and this one lacks.</summary>
+    /// <summary>Instructs a shard to fetch its missing records from another replica.</summary>
     public sealed record Pull(PeerId Peer);
 
-    /// <summary>To a shard: others hold the vnode with the same records. It deletes them.</summary>
-    /// <param name="Content">What they have. When the shard has something else by now, it keeps all.</param>
+    /// <summary>Instructs a shard to delete its records, because the vnode's replicas have the same records.</summary>
+    /// <param name="Content">The content that the replicas have. The shard deletes nothing if its own content now differs.</param>
     public sealed record Drop(VnodeContent Content);
 
-    /// <summary>A shard's content has changed.</summary>
-    /// <param name="Vnode">Its vnode.</param>
-    /// <param name="Content">What it has now.</param>
-    /// <param name="Bytes">By author: how many more bytes that are than before.</param>
+    /// <summary>Reports that a shard's content has changed.</summary>
+    /// <param name="Vnode">The shard's vnode.</param>
+    /// <param name="Content">The shard's current content.</param>
+    /// <param name="Bytes">The change in stored bytes, by author.</param>
     public sealed record Changed(int Vnode, VnodeContent Content, IReadOnlyDictionary<string, long> Bytes);
 
-    /// <summary>Another peer's announcement, which was verified.</summary>
-    /// <param name="Holder">What it says.</param>
-    /// <param name="Leaves">It holds nothing from now on.</param>
+    /// <summary>A verified announcement from another peer.</summary>
+    /// <param name="Holder">The announcing peer and the vnodes that it hosts.</param>
+    /// <param name="Leaves">Whether the peer has stopped hosting vnodes.</param>
     public sealed record Announced(Holder Holder, bool Leaves);
 
-    /// <summary>What this peer would announce. Answered with the bytes of an envelope.</summary>
+    /// <summary>Requests this peer's current announcement. The reply is the serialized envelope.</summary>
     public sealed record GetAnnouncement
     {
-        /// <summary>The one instance.</summary>
+        /// <summary>The singleton instance.</summary>
         public static GetAnnouncement Instance { get; } = new();
     }
 }

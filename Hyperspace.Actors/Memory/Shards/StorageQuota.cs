@@ -4,41 +4,46 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
-/// <summary>How much a holder has of each author, and has room for. For one thread at a time; no I/O.</summary>
-/// <param name="self">The holder.</param>
-/// <param name="options">Its bounds.</param>
+/// <summary>
+/// Tracks the storage that each author uses on this replica peer and enforces the per-author and total quotas. This type is not thread-safe and does no I/O.
+/// </summary>
+/// <param name="self">The id of this peer.</param>
+/// <param name="options">The memory options that define the quotas.</param>
 internal sealed class StorageQuota(string self, MemoryOptions options)
 {
     private const long MegaByte = 1_048_576;
 
-    // What forgets and replaces notes needs little, and a full holder must take it.
+    // Forget and replacement records are small and must be accepted even when the quota is full, so they get extra headroom.
     private const int Reserve = 16;
 
-    // Identities cost nothing: without this, some dozens of made-up authors would fill a holder.
+    // Identities are free to create. Without this limit, a few dozen fake authors could fill a replica peer.
     private const int StrangersShare = 2;
 
     private readonly List<StorageGrant> _grants = [];
     private readonly Dictionary<string, long> _bytes = new(StringComparer.Ordinal);
     private long _all;
 
-    /// <summary>An author has more room. What is over is forgotten.</summary>
+    /// <summary>Adds a quota grant for an author and removes expired grants.</summary>
     public void Add(StorageGrant grant, DateTimeOffset now)
     {
         _grants.RemoveAll(old => old.Until <= now);
         _grants.Add(grant);
     }
 
-    /// <summary>There are so many bytes more of an author.</summary>
+    /// <summary>Adjusts an author's storage usage by a number of bytes, which may be negative.</summary>
     public void Add(string author, long bytes)
     {
         _all += bytes;
         _bytes[author] = _bytes.GetValueOrDefault(author) + bytes;
     }
 
-    /// <summary>Why records cannot be taken; null: they can. The holder's own notes always can, since they are on its disk anyway.</summary>
-    /// <param name="records">The records.</param>
-    /// <param name="isHolder">Which authors hold vnodes themselves.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>
+    /// Checks records against the quotas. Returns the refusal, or null if the records fit. This peer's own records are exempt, because they are already on its
+    /// disk.
+    /// </summary>
+    /// <param name="records">The records to store.</param>
+    /// <param name="isHolder">Returns whether an author hosts replicas itself.</param>
+    /// <param name="now">The current time.</param>
     public Refusal? Refuse(IEnumerable<MemoryRecord> records, Func<string, bool> isHolder, DateTimeOffset now) =>
         records
             .Where(record => record.Scope.Author != self)
@@ -58,22 +63,23 @@ internal sealed class StorageQuota(string self, MemoryOptions options)
         {
             return new Refusal(
                 ErrorCodes.TooLarge,
-                $"Peer {self} holds {held / MegaByte} MB of yours, and has room for {room / MegaByte}. "
-                    + "Forget notes that are not needed, or buy room from it if it sells \"memory-storage\"."
+                $"Storage quota exceeded on peer {self}: you use {held / MegaByte} MB of {room / MegaByte} MB. "
+                    + $"Forget notes that you no longer need, or buy more quota if the peer sells \"memory-storage\"."
             );
         }
 
         if (_all + more > options.MaxBytes + reserve)
         {
-            return new Refusal(ErrorCodes.TooLarge, $"Peer {self} holds {_all / MegaByte} MB of notes and has no room for more.");
+            return new Refusal(ErrorCodes.TooLarge, $"Peer {self} has reached its total storage quota, with {_all / MegaByte} MB of notes stored.");
         }
 
-        // Nobody is looked up while there is room for all.
+        // Check total usage first, so that authors are not classified while there is ample capacity.
         var ofStrangers = (options.MaxBytes / StrangersShare) + reserve;
         return _all + more > ofStrangers && IsStranger(author) && _bytes.Where(held => IsStranger(held.Key)).Sum(held => held.Value) + more > ofStrangers
             ? new Refusal(
                 ErrorCodes.TooLarge,
-                $"Peer {self} keeps the rest of its room for peers that hold notes of others, too, or that buy room from it if it sells \"memory-storage\"."
+                $"Peer {self} reserves its remaining storage quota for peers that host replicas or have bought quota. "
+                    + $"Host replicas, or buy quota if the peer sells \"memory-storage\"."
             )
             : null;
 

@@ -4,21 +4,24 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Shards;
 
-/// <summary>What a holder has of each vnode, what it should fetch, and what it need not keep. For one thread at a time; no I/O.</summary>
-/// <param name="self">The holder.</param>
-/// <param name="random">Which busy vnodes are compared.</param>
+/// <summary>
+/// Tracks the content of each locally hosted vnode, and selects the vnodes to fetch from other replicas and the vnodes to drop. This type is not thread-safe
+/// and does no I/O.
+/// </summary>
+/// <param name="self">The id of this peer.</param>
+/// <param name="random">The random source that samples which busy vnodes are synchronized.</param>
 internal sealed class VnodeMaintenance(PeerId self, Random random)
 {
-    // A vnode that changed within this time is compared at one announcement of so many.
+    // A vnode that changed within the quiet period is synchronized on only one in this many announcements.
     private const int ComparedWhileBusy = 64;
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<int, DateTimeOffset> _changed = [];
 
-    /// <summary>How many records each held vnode has, and their fingerprint. The same instance until it changes.</summary>
+    /// <summary>The record count and fingerprint of each hosted vnode. The same instance is returned until the content changes.</summary>
     public ImmutableDictionary<int, VnodeContent> Contents { get; private set; } = ImmutableDictionary<int, VnodeContent>.Empty;
 
-    /// <summary>A vnode was read from the disk, or has changed.</summary>
+    /// <summary>Updates a vnode's content after it is loaded from disk or changed.</summary>
     public void Set(int vnode, VnodeContent content, bool hasChanged, DateTimeOffset now)
     {
         Contents = content.Count == 0 ? Contents.Remove(vnode) : Contents.SetItem(vnode, content);
@@ -29,8 +32,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
     }
 
     /// <summary>
-    /// The vnodes of which another holder has something else, and which this one keeps. Where notes come in right now announcements differ all the time,
-    /// and most notes are on their way: such a vnode is compared now and then only.
+    /// Returns the locally hosted vnodes whose content differs on another replica. A vnode that is receiving writes is returned only occasionally, because its
+    /// announcements always differ and most of the missing notes are already in flight.
     /// </summary>
     public IReadOnlyList<int> ToFetch(Holder other, PlacementRing ring, DateTimeOffset now) =>
         [
@@ -41,8 +44,8 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
         ];
 
     /// <summary>
-    /// The vnodes whose holders all have what this peer has of them, and for which it is no longer in line: as long as it is, it would soon have to fetch them
-    /// again, when a laptop is closed.
+    /// Returns the vnodes that can be dropped, because all their replicas have the same content and this peer has left their preference list. A peer that is
+    /// still in the list retains the vnode, because it would have to fetch the vnode again whenever a replica goes offline.
     /// </summary>
     public IReadOnlyList<(int Vnode, VnodeContent Content)> HandedOver(PlacementRing ring, HolderTable table) =>
         [
@@ -56,6 +59,9 @@ internal sealed class VnodeMaintenance(PeerId self, Random random)
                 .Select(vnode => (vnode.Key, vnode.Value)),
         ];
 
-    /// <summary>Also what it has only for a while is kept equal: else notes would stay there that were forgotten since.</summary>
+    /// <summary>
+    /// Returns whether a vnode should be synchronized. Temporarily hosted vnodes are included, because they would otherwise retain notes that have since been
+    /// forgotten.
+    /// </summary>
     private bool IsKept(int vnode, PlacementRing ring) => ring.IsHolder(self, vnode) || Contents.ContainsKey(vnode);
 }

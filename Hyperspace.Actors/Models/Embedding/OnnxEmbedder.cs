@@ -4,22 +4,22 @@ using Microsoft.Extensions.AI;
 namespace Hyperspace.Actors.Models.Embedding;
 
 /// <summary>
-/// Embeds with an ONNX model on this machine. The model is loaded at the first text, on a thread of the pool, and runs a few texts at a
-/// time: a query waits for those few at most, not for all capabilities. Needs <see cref="OnnxLibrary"/>.
+/// Generates embeddings with a local ONNX model. The model is loaded on first use, on a thread pool thread. Texts are embedded in small batches, so a query
+/// waits for one batch instead of for all capabilities. Requires <see cref="OnnxLibrary"/>.
 /// </summary>
 internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string, Embedding<float>>
 {
-    // Most texts of one run.
+    // The maximum number of texts in one inference run.
     private const int TextsPerRun = 8;
 
-    // Neither is disposed: neither holds anything of the system, and a run may end after this does.
+    // These two are never disposed. They hold no OS resources, and an inference run may outlive this object.
     private readonly SemaphoreSlim _turn = new(1);
     private readonly CancellationTokenSource _closing = new();
     private OnnxTextModel? _loaded;
 
-    /// <summary>The vectors of texts, in their order, not normalised.</summary>
-    /// <exception cref="ModelAnswerException">The model cannot be loaded, or does not give vectors of texts.</exception>
-    /// <exception cref="OperationCanceledException">The time is over, or this is disposed.</exception>
+    /// <summary>Returns the embedding of each text, in input order. The vectors are not normalized.</summary>
+    /// <exception cref="ModelAnswerException">The model cannot be loaded or does not produce text embeddings.</exception>
+    /// <exception cref="OperationCanceledException">The operation timed out or the embedder was disposed.</exception>
     public async Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(
         IEnumerable<string> values,
         EmbeddingGenerationOptions? options = null,
@@ -44,7 +44,7 @@ internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string
     /// <inheritdoc/>
     public object? GetService(Type serviceType, object? serviceKey = null) => serviceKey is null && serviceType.IsInstanceOfType(this) ? this : null;
 
-    /// <summary>Interrupts what runs, and frees the model as soon as it has ended.</summary>
+    /// <summary>Cancels any running inference and unloads the model once that inference has stopped.</summary>
     public void Dispose()
     {
         _closing.Cancel();

@@ -4,26 +4,31 @@ using Microsoft.ML.OnnxRuntime;
 namespace Hyperspace.Actors.Models.Embedding;
 
 /// <summary>
-/// The native library of ONNX Runtime. It is not part of Hyperspace, for it is large and differs by machine: the user installs it where
-/// the system's loader finds it, or names it in <see cref="Variable"/>.
+/// Locates and loads the native ONNX Runtime library. The library is large and platform-specific, so Hyperspace does not ship it. The user installs it on the
+/// system's library search path or sets its path in <see cref="Variable"/>.
 /// </summary>
 internal static class OnnxLibrary
 {
-    /// <summary>The environment variable with the library's path.</summary>
+    /// <summary>The name of the environment variable that holds the library's path.</summary>
     public const string Variable = "HYPERSPACE_ONNXRUNTIME";
 
     private const string Name = "onnxruntime";
 
     private static readonly Lazy<(nint Handle, string Missing)> Loaded = new(Load);
 
-    /// <summary>Whether it is there; if not, what to do. It is looked for once in a process.</summary>
+    /// <summary>
+    /// Returns whether the library is available. If not, <paramref name="missing"/> contains the reason and the remedy. The lookup runs once per process.
+    /// </summary>
     public static bool IsThere(out string missing)
     {
         missing = Loaded.Value.Missing;
         return missing.Length == 0;
     }
 
-    /// <summary>Loads it from a path, or from where the system's loader looks when that is null; 0 with what to do when that fails.</summary>
+    /// <summary>
+    /// Loads the library from a path, or from the system's search path if the path is null. On failure, returns 0 and sets <paramref name="missing"/> to the
+    /// reason and the remedy.
+    /// </summary>
     internal static nint Find(string? path, out string missing)
     {
         var found = path is null
@@ -38,10 +43,10 @@ internal static class OnnxLibrary
         missing =
             found ? ""
             : path is null
-                ? $"ONNX Runtime's library is not installed; install it where the system finds it, or set {Variable} to the path of its file "
-                    + "(libonnxruntime.so, libonnxruntime.dylib or onnxruntime.dll), and start again."
-            : $"{Variable} names no file that loads as ONNX Runtime's library; "
-                + "set it to the path of libonnxruntime.so, libonnxruntime.dylib or onnxruntime.dll for this machine, and start again.";
+                ? $"The ONNX Runtime library was not found. Install it on the system's library search path, or set {Variable} to the path of "
+                    + $"libonnxruntime.so, libonnxruntime.dylib or onnxruntime.dll. Then restart the peer."
+            : $"The file in {Variable} could not be loaded as the ONNX Runtime library. Set the variable to the path of libonnxruntime.so, "
+                + $"libonnxruntime.dylib or onnxruntime.dll for this platform. Then restart the peer.";
         return handle;
     }
 
@@ -63,11 +68,11 @@ internal static class OnnxLibrary
         catch (Exception e)
             when (e is TypeInitializationException or EntryPointNotFoundException or OnnxRuntimeException or NullReferenceException or ArgumentNullException)
         {
-            // Asked for an interface that it does not know yet, an old library gives null.
+            // An old library returns null when a newer API version is requested.
             return (
                 handle,
-                $"ONNX Runtime's library is too old; install version {typeof(InferenceSession).Assembly.GetName().Version?.ToString(2)} or a newer "
-                    + $"one, name its path in {Variable}, and start again."
+                $"The ONNX Runtime library is too old. Install version {typeof(InferenceSession).Assembly.GetName().Version?.ToString(2)} or later, "
+                    + $"set {Variable} to its path, and restart the peer."
             );
         }
     }

@@ -6,10 +6,10 @@ using Microsoft.ML.Tokenizers;
 
 namespace Hyperspace.Actors.Models.Embedding;
 
-/// <summary>A loaded sentence encoder of BERT's kind: word pieces go in, a vector per text comes out. For one thread at a time.</summary>
+/// <summary>A loaded BERT-style sentence encoder that converts WordPiece tokens into one vector per text. This type is not thread-safe.</summary>
 internal sealed class OnnxTextModel : IDisposable
 {
-    /// <summary>Most word pieces of a text, with the two around it; what is beyond is not read.</summary>
+    /// <summary>The maximum number of tokens per text, including the two special tokens. Longer texts are truncated.</summary>
     public const int MaxTokens = 256;
 
     private const string Ids = "input_ids";
@@ -22,9 +22,10 @@ internal sealed class OnnxTextModel : IDisposable
 
     private OnnxTextModel(OnnxModel model, BertTokenizer tokenizer, InferenceSession session) => (_model, _tokenizer, _session) = (model, tokenizer, session);
 
-    /// <summary>Reads the model of a folder.</summary>
-    /// <exception cref="ModelAnswerException">It cannot be read, or asks for something else than word pieces, or <see cref="OnnxLibrary"/> is not
-    /// there.</exception>
+    /// <summary>Loads a model from its folder.</summary>
+    /// <exception cref="ModelAnswerException">
+    /// The model cannot be read, the model requires inputs other than WordPiece tokens, or <see cref="OnnxLibrary"/> is not available.
+    /// </exception>
     public static OnnxTextModel Load(OnnxModel model)
     {
         if (!OnnxLibrary.IsThere(out var missing))
@@ -39,7 +40,7 @@ internal sealed class OnnxTextModel : IDisposable
                 new BertOptions { LowerCaseBeforeTokenization = true, RemoveNonSpacingMarks = true }
             );
 
-            // The rest of the peer goes on meanwhile.
+            // Use half of the cores, so that the rest of the peer stays responsive.
             using var options = new SessionOptions
             {
                 IntraOpNumThreads = Math.Max(1, Environment.ProcessorCount / 2),
@@ -50,20 +51,22 @@ internal sealed class OnnxTextModel : IDisposable
             if (loaded.AsksForOtherThan() is { } other)
             {
                 loaded.Dispose();
-                throw loaded.Unusable($"it asks for {other}, and is given {Ids}, {Mask} and {Types} as int64");
+                throw loaded.Unusable($"it requires the input {other}, but only {Ids}, {Mask} and {Types} of type int64 are supported");
             }
 
             return loaded;
         }
         catch (Exception e) when (e is OnnxRuntimeException or IOException or UnauthorizedAccessException or ArgumentException or InvalidOperationException)
         {
-            throw new ModelAnswerException($"the model in {model.Folder} cannot be loaded: {OneLine(e.Message)}");
+            throw new ModelAnswerException($"failed to load the model in {model.Folder}: {OneLine(e.Message)}");
         }
     }
 
-    /// <summary>The vectors of texts: the mean of the vectors of their tokens, or what the model itself gives as that of the text.</summary>
-    /// <exception cref="ModelAnswerException">The model gives something else.</exception>
-    /// <exception cref="OperationCanceledException">It was cancelled.</exception>
+    /// <summary>
+    /// Returns one vector per text: the model's own sentence embedding, or the mean of the token vectors if the model outputs one vector per token.
+    /// </summary>
+    /// <exception cref="ModelAnswerException">Inference failed or the model's output has an unsupported type or shape.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public IReadOnlyList<float[]> Embed(IReadOnlyList<string> texts, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -107,7 +110,7 @@ internal sealed class OnnxTextModel : IDisposable
     /// <summary>Frees the model's memory.</summary>
     public void Dispose() => _session.Dispose();
 
-    // Shape: texts × tokens × places, or texts × places.
+    // The output shape is texts × tokens × dimensions, or texts × dimensions.
     private List<float[]> Vectors(OrtValue output, int[] lengths, int columns)
     {
         var type = output.GetTensorTypeAndShape();
@@ -121,7 +124,8 @@ internal sealed class OnnxTextModel : IDisposable
         )
         {
             throw Unusable(
-                $"its first output is {type.ElementDataType} of shape {string.Join('×', type.Shape)}, which is neither a vector per text nor one per token"
+                $"its first output is {type.ElementDataType} with shape {string.Join('×', type.Shape)}, but one float vector per text or per token "
+                    + $"is required"
             );
         }
 
@@ -155,7 +159,7 @@ internal sealed class OnnxTextModel : IDisposable
             .Select(input => $"{input.Key} ({input.Value.ElementDataType})")
             .FirstOrDefault();
 
-    private ModelAnswerException Unusable(string reason) => new($"the model in {_model.Folder} gives no vectors of texts: {reason}");
+    private ModelAnswerException Unusable(string reason) => new($"the model in {_model.Folder} cannot produce text embeddings: {reason}");
 
     private static string OneLine(string text) => text.ReplaceLineEndings(" ");
 }

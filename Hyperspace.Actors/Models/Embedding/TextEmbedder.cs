@@ -4,13 +4,13 @@ using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Models.Embedding;
 
-/// <summary>The user's embedding model, loaded once for all parts of a peer that compare texts. Safe from any thread.</summary>
+/// <summary>The configured embedding model, loaded once and shared by all components of a peer that compare texts. This type is thread-safe.</summary>
 internal sealed class TextEmbedder : IDisposable
 {
     private readonly IEmbeddingModel _model;
     private readonly IEmbeddingGenerator<string, Embedding<float>>? _generator;
 
-    /// <param name="model">The model.</param>
+    /// <param name="model">The embedding model to use.</param>
     public TextEmbedder(IEmbeddingModel model)
     {
         _model = model;
@@ -18,16 +18,16 @@ internal sealed class TextEmbedder : IDisposable
         Missing = missing;
     }
 
-    /// <summary>What this machine lacks to run the model, and what to do; empty when it can.</summary>
+    /// <summary>The reason why this machine cannot run the model, with the remedy, or an empty string if the model can run.</summary>
     public string Missing { get; }
 
-    /// <summary>The name under which its vectors are stored; those of another name are not used.</summary>
+    /// <summary>The name under which the model's vectors are stored. Vectors stored under another name are ignored.</summary>
     public string NameOfVectors => _model.NameOfVectors();
 
-    /// <summary>Whether texts stay on this machine.</summary>
+    /// <summary>Whether the model runs on this machine, so that texts never leave the machine.</summary>
     public bool IsOnThisMachine => _model is OnnxModel or ModelEndpoint { Url.IsLoopback: true };
 
-    /// <summary>A vector at length 1; null when it is none: of no length, or not finite, or too long.</summary>
+    /// <summary>Scales a vector to unit length. Returns null if the vector is empty, zero, not finite, or has too many dimensions.</summary>
     public static float[]? Normalised(ReadOnlySpan<float> vector)
     {
         var norm = vector.Length is 0 or > ModelEmbedder.MaxDimensions ? 0 : TensorPrimitives.Norm(vector);
@@ -41,10 +41,10 @@ internal sealed class TextEmbedder : IDisposable
         return unit;
     }
 
-    /// <summary>The vectors of texts at length 1, in their order; null where there is none.</summary>
-    /// <param name="texts">At most <see cref="ModelEmbedder.MaxTexts"/>, each cut by <see cref="ModelEmbedder.Cut"/>.</param>
-    /// <param name="timeout">How long it may take.</param>
-    /// <exception cref="Exception">The model gave no answer; <see cref="ModelHttp.ReasonOf"/> says why.</exception>
+    /// <summary>Returns the unit-length embedding of each text, in input order. An entry is null if the model returned no valid vector for that text.</summary>
+    /// <param name="texts">At most <see cref="ModelEmbedder.MaxTexts"/> texts, each truncated with <see cref="ModelEmbedder.Cut"/>.</param>
+    /// <param name="timeout">The maximum time to wait for the model.</param>
+    /// <exception cref="Exception">The model request failed. <see cref="ModelHttp.ReasonOf"/> returns the reason.</exception>
     public async Task<IReadOnlyList<float[]?>> VectorsAsync(IReadOnlyList<string> texts, TimeSpan timeout)
     {
         var generator = _generator ?? throw new ModelAnswerException(Missing);
