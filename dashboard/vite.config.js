@@ -1,6 +1,6 @@
 import { defineConfig } from 'vite'
 
-// The same source gives the same bytes: names are hashes of the content, and nothing depends on the machine.
+// The build is reproducible: file names are content hashes, and no output depends on the machine.
 export default defineConfig({
   base: '/',
   build: {

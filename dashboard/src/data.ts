@@ -3,22 +3,22 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { PeerEvent, PeerEvents } from '../../sdk/typescript/src/api'
 import { CallError, generation, listen, peer } from './peer'
 
-/** What was asked of the peer, and how that went. */
-export interface Asked<T> {
+/** The state of a query: its result or its error. */
+export interface Query<T> {
   data: T | undefined
   error: string | undefined
   refresh(): void
 }
 
 /**
- * Asks the peer when a view appears, after each new connection, and every so many milliseconds while the page is looked at. An answer that comes
- * when another question was asked meanwhile is not used. An answer that is the last one is not asked for again.
+ * Runs a query when the view mounts, after each reconnect, and every `intervalMs` milliseconds while the page is visible. Responses to superseded
+ * queries are discarded. Polling stops when `isFinal` returns true.
  */
-export function useAsked<T>(ask: () => Promise<T>, key: unknown = 0, every = 0, isLast: (data: T) => boolean = () => false): Asked<T> {
-  const [answer, setAnswer] = useState<{ key: unknown; data?: T; error?: string }>({ key })
-  const [turn, setTurn] = useState(0)
-  const latest = useRef(ask)
-  latest.current = ask
+export function useQuery<T>(load: () => Promise<T>, key: unknown = 0, intervalMs = 0, isFinal: (data: T) => boolean = () => false): Query<T> {
+  const [state, setState] = useState<{ key: unknown; data?: T; error?: string }>({ key })
+  const [revision, setRevision] = useState(0)
+  const latest = useRef(load)
+  latest.current = load
   const connected = generation.value
   useEffect(() => {
     if (connected === 0) return
@@ -28,42 +28,42 @@ export function useAsked<T>(ask: () => Promise<T>, key: unknown = 0, every = 0, 
       latest.current().then(
         data => {
           if (!isCurrent) return
-          setAnswer({ key, data })
-          if (isLast(data)) clearInterval(timer)
+          setState({ key, data })
+          if (isFinal(data)) clearInterval(timer)
         },
-        (error: CallError) => isCurrent && error.code !== 'DISCONNECTED' && setAnswer({ key, error: error.message }),
+        (error: CallError) => isCurrent && error.code !== 'DISCONNECTED' && setState({ key, error: error.message }),
       )
-    if (every > 0) timer = setInterval(() => document.hidden || read(), every)
+    if (intervalMs > 0) timer = setInterval(() => document.hidden || read(), intervalMs)
     void read()
     return () => {
       isCurrent = false
       clearInterval(timer)
     }
-  }, [connected, key, every, turn])
-  const refresh = useCallback(() => setTurn(t => t + 1), [])
-  return { data: answer.key === key ? answer.data : undefined, error: answer.key === key ? answer.error : undefined, refresh }
+  }, [connected, key, intervalMs, revision])
+  const refresh = useCallback(() => setRevision(t => t + 1), [])
+  return { data: state.key === key ? state.data : undefined, error: state.key === key ? state.error : undefined, refresh }
 }
 
-const kept = 60
+const maxEvents = 60
 const minute = 60_000
-const pace = 1000
+const flushInterval = 1000
 
-/** The latest events, the newest first. */
+/** The most recent events, newest first. */
 export const events = signal<PeerEvent[]>([])
 
-/** Calls that ended within the last minute, sold and bought. */
+/** The number of calls, sold or bought, that completed in the last minute. */
 export const callsPerMinute = signal(0)
 
 const counts: { at: number; calls: number }[] = []
 let latest: PeerEvent[] = []
-let shown = -Infinity
-let next: ReturnType<typeof setTimeout> | undefined
+let lastFlush = -Infinity
+let flushTimer: ReturnType<typeof setTimeout> | undefined
 
-/** Shows what has come: the first news at once, and then once a second, since nobody reads a list that changes faster. */
-function show(): void {
-  const now = (shown = performance.now())
-  clearTimeout(next)
-  next = undefined
+/** Publishes buffered events to the UI. Updates are throttled to one per second, because a faster list is unreadable. */
+function flush(): void {
+  const now = (lastFlush = performance.now())
+  clearTimeout(flushTimer)
+  flushTimer = undefined
   while (counts[0] && now - counts[0].at > minute) counts.shift()
   batch(() => {
     callsPerMinute.value = counts.reduce((sum, c) => sum + c.calls, 0)
@@ -71,25 +71,25 @@ function show(): void {
   })
 }
 
-function take(news: PeerEvents): void {
-  const calls = news.leftOut + news.events.filter(e => e.kind === 'sale' || e.kind === 'call').length
+function bufferEvents(update: PeerEvents): void {
+  const calls = update.leftOut + update.events.filter(e => e.kind === 'sale' || e.kind === 'call').length
   if (calls > 0) counts.push({ at: performance.now(), calls })
-  const known = latest[0]?.number ?? 0
-  const fresh = news.events.filter(e => e.number > known)
-  latest = [...fresh.reverse(), ...latest].slice(0, kept)
-  next ??= setTimeout(show, Math.max(0, shown + pace - performance.now()))
+  const lastNumber = latest[0]?.number ?? 0
+  const fresh = update.events.filter(e => e.number > lastNumber)
+  latest = [...fresh.reverse(), ...latest].slice(0, maxEvents)
+  flushTimer ??= setTimeout(flush, Math.max(0, lastFlush + flushInterval - performance.now()))
 }
 
-/** Follows what happens at the peer, over every connection. */
+/** Subscribes to the peer's events, and resubscribes after each reconnect. */
 export function watch(): void {
-  listen(take)
-  setInterval(show, 5000)
+  listen(bufferEvents)
+  setInterval(flush, 5000)
   generation.subscribe(connected => {
     if (connected === 0) return
     void peer.node.watch().then(
       recent => {
-        latest = [...recent.events].reverse().slice(0, kept)
-        show()
+        latest = [...recent.events].reverse().slice(0, maxEvents)
+        flush()
       },
       () => undefined,
     )

@@ -10,13 +10,13 @@ export const time = (at: string): string => clock.format(new Date(at))
 export const date = (at: string): string => dates.format(new Date(at))
 export const day = (iso: string): string => days.format(new Date(iso))
 
-/** Today's first moment in UTC, as the ledger cuts days. */
+/** Returns the start of today in UTC. The ledger also groups by UTC day. */
 export const today = (): string => new Date().toISOString().slice(0, 10) + 'T00:00:00Z'
 
-/** The end of a peer id tells peers apart; its beginning is the same for all. */
+/** Shortens a peer ID to its last characters, because all peer IDs share a prefix. */
 export const shortPeer = (id: string): string => (id.length > 12 ? '…' + id.slice(-6) : id)
 
-/** PEER/NAME as people read it. */
+/** Returns the name part of a tool ID (PEER/NAME). */
 export const toolName = (id: string): string => id.slice(id.indexOf('/') + 1)
 
 export function duration(ms: number): string {
@@ -26,7 +26,7 @@ export function duration(ms: number): string {
   return ms < 3_600_000 ? `${Math.round(ms / 60_000)} min` : ms < 172_800_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} days`
 }
 
-/** JSON on more lines than one only when that helps. */
+/** Formats a value as JSON, on one line if it is short. Strings are returned unchanged. */
 export function pretty(value: unknown): string {
   if (typeof value === 'string') return value
   const line = JSON.stringify(value)

@@ -1,12 +1,12 @@
-import { enter } from './entry'
+import { signIn } from './auth'
 
 async function tryLink(): Promise<void> {
-  const entered = await enter().catch(() => false)
-  if (entered) location.reload()
-  if (entered === false) document.getElementById('why')!.textContent = 'This link was used before, or is too old. For a new one, run'
+  const signedIn = await signIn().catch(() => false)
+  if (signedIn) location.reload()
+  if (signedIn === false) document.getElementById('message')!.textContent = 'This link has expired or was already used. To get a new link, run:'
 }
 
-// A link that is put into this very tab changes only what is behind the #; and another tab may have come in.
+// Pasting a link into this tab changes only the URL fragment. A storage event means that another tab signed in.
 addEventListener('hashchange', () => void tryLink())
 addEventListener('storage', () => location.reload())
 void tryLink()

@@ -1,10 +1,9 @@
 import { signal } from '@preact/signals'
 import { render } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
-import { watch } from './data'
-import { enter } from './entry'
+import { useQuery, watch } from './data'
+import { signIn } from './auth'
 import { shortPeer } from './format'
-import { useAsked } from './data'
 import { connect, connection, peer } from './peer'
 import { Health } from './views/health'
 import { Memory } from './views/memory'
@@ -24,38 +23,38 @@ const views = [
   { name: 'health', title: 'Health', icon: 'M2.5 10.5h4l2-5 3 9 2-4h4', View: Health },
 ]
 
-const place = signal(location.hash)
+const route = signal(location.hash)
 addEventListener('hashchange', async () => {
-  // A new link was put into this tab.
-  if (await enter().catch(() => false)) location.reload()
-  else place.value = location.hash
+  // The user may have pasted a new sign-in link into this tab.
+  if (await signIn().catch(() => false)) location.reload()
+  else route.value = location.hash
 })
 
-function Connection() {
+function ConnectionBanner() {
   if (connection.value === 'open' || connection.value === 'connecting') return null
   return (
     <p class="banner" role="alert">
       {connection.value === 'ended' ? (
         <>
-          Your session has ended. Run <code>hyperspace dashboard</code> for a new link; this page then goes on.
+          Your session has expired. Run <code>hyperspace dashboard</code> to sign in again. This page then reconnects.
         </>
       ) : (
-        <>The peer does not answer. It may be restarting; this page connects again by itself.</>
+        <>The peer is not responding and may be restarting. Reconnecting automatically…</>
       )}
     </p>
   )
 }
 
 function App() {
-  const [name = '', ...rest] = place.value.replace(/^#\/?/, '').split('/').map(decodeURIComponent)
+  const [name = '', ...rest] = route.value.replace(/^#\/?/, '').split('/').map(decodeURIComponent)
   const view = views.find(v => v.name === name) ?? views[0]!
-  const info = useAsked(() => peer.node.info())
+  const info = useQuery(() => peer.node.info())
   const main = useRef<HTMLElement>(null)
   const isFirst = useRef(true)
   useEffect(() => {
     document.title = `${view.title} · Hyperspace`
 
-    // Who reads by ear is taken to the new view, as a new page would.
+    // Move focus to the new view for screen readers, as a page load would.
     if (!isFirst.current) main.current!.focus({ preventScroll: true })
     isFirst.current = false
     scrollTo(0, 0)
@@ -90,7 +89,7 @@ function App() {
         </nav>
       </aside>
       <main ref={main} tabIndex={-1} id="main">
-        <Connection />
+        <ConnectionBanner />
         <h1>{view.title}</h1>
         <view.View key={view.name} rest={rest} />
       </main>
@@ -98,11 +97,11 @@ function App() {
   )
 }
 
-await enter().catch(() => false)
+await signIn().catch(() => false)
 connect()
 watch()
 
-// A link that was opened in another tab has brought a new key.
+// Signing in from another tab stores a new key.
 addEventListener('storage', () => connection.value === 'ended' && location.reload())
 
 const app = document.getElementById('app')!

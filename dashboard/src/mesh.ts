@@ -1,8 +1,8 @@
 import type { Neighbour, PeerEvent } from '../../sdk/typescript/src/api'
-import type { Order, Picture } from './picture'
+import type { RenderRequest, RenderResult } from './mesh-worker'
 
-/** Where a peer is drawn. */
-interface Spot {
+/** A peer's position on the canvas. */
+interface PeerPosition {
   peer: Neighbour
   x: number
   y: number
@@ -10,49 +10,49 @@ interface Spot {
 
 interface Pulse {
   from: number
-  spot: Spot
-  colour: string
+  position: PeerPosition
+  color: string
   outwards: boolean
 }
 
-const pulseTime = 900
-const mostPulses = 80
+const pulseDuration = 900
+const maxPulses = 80
 
 /**
- * The network around this peer on a canvas. What stands still is drawn by a worker; a frame is that picture and the payments that
- * are under way, and without any there are no frames.
+ * Draws this peer's neighbors on a canvas. A web worker renders the static background. Each animation frame draws that background and the in-flight
+ * payments. No frames are drawn while there are no payments.
  */
 export class Mesh {
-  private readonly painter = new Worker(new URL('./picture.ts', import.meta.url))
+  private readonly worker = new Worker(new URL('./mesh-worker.ts', import.meta.url))
   private readonly context: CanvasRenderingContext2D
-  private readonly calm = matchMedia('(prefers-reduced-motion: reduce)')
-  private readonly dark = matchMedia('(prefers-color-scheme: dark)')
-  private readonly sizes: ResizeObserver
+  private readonly reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
+  private readonly darkMode = matchMedia('(prefers-color-scheme: dark)')
+  private readonly resizeObserver: ResizeObserver
   private peers: Neighbour[] = []
-  private spots: Spot[] = []
-  private byId = new Map<string, Spot>()
+  private positions: PeerPosition[] = []
+  private byId = new Map<string, PeerPosition>()
   private pulses: Pulse[] = []
-  private chosen: string | undefined
+  private selected: string | undefined
   private frame = 0
   private width = 0
   private height = 0
-  private colours: Record<string, string> = {}
-  private still: ImageBitmap | undefined
+  private colors: Record<string, string> = {}
+  private background: ImageBitmap | undefined
   private isDrawing = false
   private isStale = false
 
   constructor(private readonly canvas: HTMLCanvasElement) {
     this.context = canvas.getContext('2d')!
-    this.sizes = new ResizeObserver(this.redraw)
-    this.sizes.observe(canvas)
-    this.dark.addEventListener('change', this.redraw)
+    this.resizeObserver = new ResizeObserver(this.redraw)
+    this.resizeObserver.observe(canvas)
+    this.darkMode.addEventListener('change', this.redraw)
   }
 
   stop(): void {
-    this.painter.terminate()
-    this.still?.close()
-    this.sizes.disconnect()
-    this.dark.removeEventListener('change', this.redraw)
+    this.worker.terminate()
+    this.background?.close()
+    this.resizeObserver.disconnect()
+    this.darkMode.removeEventListener('change', this.redraw)
     cancelAnimationFrame(this.frame)
   }
 
@@ -61,73 +61,73 @@ export class Mesh {
     this.redraw()
   }
 
-  choose(peerId: string | undefined): void {
-    if (peerId === this.chosen) return
-    this.chosen = peerId
+  select(peerId: string | undefined): void {
+    if (peerId === this.selected) return
+    this.selected = peerId
     this.redraw()
   }
 
-  /** Sends a point along the line to the other side of a sale or a call. */
+  /** Animates a dot between this peer and the counterparty of each sale or call. */
   play(events: readonly PeerEvent[]): void {
-    if (this.calm.matches || document.hidden) return
+    if (this.reducedMotion.matches || document.hidden) return
     const now = performance.now()
     for (const event of events) {
-      const spot = this.byId.get(event.peerId ?? '')
-      if (!spot || (event.kind !== 'sale' && event.kind !== 'call') || this.pulses.length >= mostPulses) continue
-      this.pulses.push({ from: now, spot, colour: this.colour(event.ok ? (event.kind === 'sale' ? '--good' : '--accent') : '--bad'), outwards: event.kind === 'call' })
+      const position = this.byId.get(event.peerId ?? '')
+      if (!position || (event.kind !== 'sale' && event.kind !== 'call') || this.pulses.length >= maxPulses) continue
+      this.pulses.push({ from: now, position, color: this.color(event.ok ? (event.kind === 'sale' ? '--good' : '--accent') : '--bad'), outwards: event.kind === 'call' })
     }
     if (this.pulses.length > 0 && !this.frame) this.frame = requestAnimationFrame(this.draw)
   }
 
-  /** The peer at a point of the canvas. */
+  /** Returns the peer at a canvas position, if any. */
   at(x: number, y: number): Neighbour | undefined {
-    let best: Spot | undefined
+    let best: PeerPosition | undefined
     let closest = 14 ** 2
-    for (const spot of this.spots) {
-      const distance = (spot.x - x) ** 2 + (spot.y - y) ** 2
-      if (distance < closest) [best, closest] = [spot, distance]
+    for (const position of this.positions) {
+      const distance = (position.x - x) ** 2 + (position.y - y) ** 2
+      if (distance < closest) [best, closest] = [position, distance]
     }
     return best?.peer
   }
 
-  private colour(name: string): string {
-    return this.colours[name] ?? ''
+  private color(name: string): string {
+    return this.colors[name] ?? ''
   }
 
-  /** Orders a new picture, or another one after that which is being drawn. */
+  /** Requests a new background from the worker. If a render is in flight, the request is deferred until it completes. */
   private readonly redraw = (): void => {
     this.isStale = this.isDrawing
     const { clientWidth: width, clientHeight: height } = this.canvas
     if (this.isDrawing || width === 0 || height === 0) return
     this.isDrawing = true
 
-    // Read with each new picture, not for each payment: asking for a style makes the browser compute the page's.
+    // Read the colors once per background, not per payment: getComputedStyle forces a style recalculation.
     const style = getComputedStyle(this.canvas)
-    for (const name of ['--accent', '--bad', '--good', '--line', '--muted', '--node', '--warn']) this.colours[name] = style.getPropertyValue(name)
+    for (const name of ['--accent', '--bad', '--good', '--line', '--muted', '--node', '--warn']) this.colors[name] = style.getPropertyValue(name)
     const peers = this.peers
-    const order: Order = {
-      peers: peers.map(peer => ({ id: peer.peerId, latencyMs: peer.latencyMs, colour: this.colour(tones[standingOf(peer)] ?? '--node') })),
-      chosen: this.chosen,
+    const request: RenderRequest = {
+      peers: peers.map(peer => ({ id: peer.peerId, latencyMs: peer.latencyMs, color: this.color(tones[getRating(peer)] ?? '--node') })),
+      selected: this.selected,
       width,
       height,
       scale: devicePixelRatio,
       font: style.fontFamily,
-      colours: { line: this.colour('--line'), muted: this.colour('--muted'), accent: this.colour('--accent') },
+      colors: { line: this.color('--line'), muted: this.color('--muted'), accent: this.color('--accent') },
     }
-    this.painter.onmessage = (event: MessageEvent<Picture>) => this.take(event.data, order, peers)
-    this.painter.postMessage(order)
+    this.worker.onmessage = (event: MessageEvent<RenderResult>) => this.applyBackground(event.data, request, peers)
+    this.worker.postMessage(request)
   }
 
-  private take({ image, places }: Picture, order: Order, peers: Neighbour[]): void {
-    this.still?.close()
-    this.still = image
-    this.width = order.width
-    this.height = order.height
-    this.spots = peers.map((peer, i) => ({ peer, x: places[2 * i]!, y: places[2 * i + 1]! }))
-    this.byId = new Map(this.spots.map(spot => [spot.peer.peerId, spot]))
+  private applyBackground({ image, coordinates }: RenderResult, request: RenderRequest, peers: Neighbour[]): void {
+    this.background?.close()
+    this.background = image
+    this.width = request.width
+    this.height = request.height
+    this.positions = peers.map((peer, i) => ({ peer, x: coordinates[2 * i]!, y: coordinates[2 * i + 1]! }))
+    this.byId = new Map(this.positions.map(position => [position.peer.peerId, position]))
     this.pulses = this.pulses.flatMap(pulse => {
-      const spot = this.byId.get(pulse.spot.peer.peerId)
-      return spot ? [{ ...pulse, spot }] : []
+      const position = this.byId.get(pulse.position.peer.peerId)
+      return position ? [{ ...pulse, position }] : []
     })
     if (!this.frame) this.frame = requestAnimationFrame(this.draw)
     this.isDrawing = false
@@ -135,22 +135,22 @@ export class Mesh {
   }
 
   private readonly draw = (now: number): void => {
-    const [still, canvas, context] = [this.still!, this.canvas, this.context]
-    const scale = still.width / this.width
-    if (canvas.width !== still.width || canvas.height !== still.height) [canvas.width, canvas.height] = [still.width, still.height]
+    const [background, canvas, context] = [this.background!, this.canvas, this.context]
+    const scale = background.width / this.width
+    if (canvas.width !== background.width || canvas.height !== background.height) [canvas.width, canvas.height] = [background.width, background.height]
     context.setTransform(1, 0, 0, 1, 0, 0)
     context.clearRect(0, 0, canvas.width, canvas.height)
-    context.drawImage(still, 0, 0)
+    context.drawImage(background, 0, 0)
     context.setTransform(scale, 0, 0, scale, 0, 0)
-    this.pulses = this.pulses.filter(pulse => now - pulse.from < pulseTime)
+    this.pulses = this.pulses.filter(pulse => now - pulse.from < pulseDuration)
     for (const pulse of this.pulses) {
-      const part = Math.max(0, (now - pulse.from) / pulseTime)
-      const way = pulse.outwards ? part : 1 - part
+      const progress = Math.max(0, (now - pulse.from) / pulseDuration)
+      const offset = pulse.outwards ? progress : 1 - progress
       const [x, y] = [this.width / 2, this.height / 2]
       context.beginPath()
-      context.arc(x + (pulse.spot.x - x) * way, y + (pulse.spot.y - y) * way, 4, 0, 2 * Math.PI)
-      context.fillStyle = pulse.colour
-      context.globalAlpha = Math.min(1, 4 * (1 - part))
+      context.arc(x + (pulse.position.x - x) * offset, y + (pulse.position.y - y) * offset, 4, 0, 2 * Math.PI)
+      context.fillStyle = pulse.color
+      context.globalAlpha = Math.min(1, 4 * (1 - progress))
       context.fill()
     }
     context.globalAlpha = 1
@@ -158,8 +158,8 @@ export class Mesh {
   }
 }
 
-/** How a peer stands, as a colour and as a word. */
-export const standingOf = (peer: Neighbour): string =>
-  peer.distrusted ? 'not trusted' : peer.reputation >= 0.6 ? 'good' : peer.reputation <= 0.4 ? 'poor' : 'new'
+/** Returns a peer's rating label, which also selects its color. */
+export const getRating = (peer: Neighbour): string =>
+  peer.distrusted ? 'untrusted' : peer.reputation >= 0.6 ? 'good' : peer.reputation <= 0.4 ? 'poor' : 'new'
 
-const tones: Record<string, string> = { 'not trusted': '--bad', good: '--good', poor: '--warn' }
+const tones: Record<string, string> = { untrusted: '--bad', good: '--good', poor: '--warn' }

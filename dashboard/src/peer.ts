@@ -1,16 +1,16 @@
 import { signal } from '@preact/signals'
 import type { Api, PeerEvents } from '../../sdk/typescript/src/api'
-import { pageKey } from './entry'
+import { pageKey } from './auth'
 
-/** What the page knows of its connection: lost ones come back by themselves, a session that has ended does not. */
+/** The connection state. A lost connection is retried automatically. An ended session requires a new sign-in. */
 export type Connection = 'connecting' | 'open' | 'lost' | 'ended'
 
 export const connection = signal<Connection>('connecting')
 
-/** Grows with every connection, so that what was read over an earlier one is read again. */
+/** A counter that increments on each connection, so that queries run again after a reconnect. */
 export const generation = signal(0)
 
-/** A failed call, as the peer tells it: a stable code and a sentence that says what to do. */
+/** An error returned by the peer, with a stable code and a message that includes the remedy. */
 export class CallError extends Error {
   constructor(message: string, readonly code: string) {
     super(message)
@@ -25,67 +25,67 @@ interface Reply {
   params?: unknown
 }
 
-const slowest = 5000
-const waiting = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>()
+const maxBackoff = 5000
+const pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>()
 const listeners = new Set<(events: PeerEvents) => void>()
 let socket: WebSocket | undefined
-let last = 0
-let pause = 250
+let lastId = 0
+let backoff = 250
 
-/** Keeps a connection to the peer from now on. */
+/** Connects to the peer, and reconnects whenever the connection closes. */
 export function connect(): void {
   const opened = new WebSocket(`ws://${location.host}/ws`, ['hyperspace', pageKey() || 'none'])
   socket = opened
   opened.onopen = () => {
-    pause = 250
+    backoff = 250
     connection.value = 'open'
     generation.value++
   }
-  opened.onmessage = message => take(JSON.parse(message.data) as Reply)
+  opened.onmessage = message => handleMessage(JSON.parse(message.data) as Reply)
   opened.onclose = () => void reconnect()
 }
 
-/** Hears what happens at the peer until the function that it gives is called. */
+/** Registers a listener for the peer's events. Returns a function that removes the listener. */
 export function listen(listener: (events: PeerEvents) => void): () => void {
   listeners.add(listener)
   return () => void listeners.delete(listener)
 }
 
 function call(method: string, params: unknown = {}): Promise<unknown> {
-  if (socket?.readyState !== WebSocket.OPEN) return Promise.reject(new CallError('The peer does not answer now.', 'DISCONNECTED'))
-  const id = ++last
+  if (socket?.readyState !== WebSocket.OPEN) return Promise.reject(new CallError('Not connected to the peer.', 'DISCONNECTED'))
+  const id = ++lastId
   socket.send(JSON.stringify({ jsonrpc: '2.0', id, method, params }))
-  return new Promise((resolve, reject) => waiting.set(id, { resolve, reject }))
+  return new Promise((resolve, reject) => pending.set(id, { resolve, reject }))
 }
 
-function take(reply: Reply): void {
+function handleMessage(reply: Reply): void {
   if (reply.method === 'node.events') {
     for (const listener of listeners) listener(reply.params as PeerEvents)
     return
   }
-  const call = waiting.get(reply.id ?? 0)
-  waiting.delete(reply.id ?? 0)
+  const call = pending.get(reply.id ?? 0)
+  pending.delete(reply.id ?? 0)
   if (reply.error) call?.reject(new CallError(reply.error.message, reply.error.data?.code ?? 'INTERNAL'))
   else call?.resolve(reply.result)
 }
 
 async function reconnect(): Promise<void> {
-  for (const { reject } of waiting.values()) reject(new CallError('The connection to the peer was lost.', 'DISCONNECTED'))
-  waiting.clear()
+  for (const { reject } of pending.values()) reject(new CallError('The connection to the peer was lost.', 'DISCONNECTED'))
+  pending.clear()
 
-  // A WebSocket does not say why it was refused; the page itself does.
+  // The WebSocket API hides the reason for a rejection, so check the page's HTTP status.
   const page = await fetch('/', { method: 'HEAD' }).catch(() => undefined)
   connection.value = page?.status === 401 ? 'ended' : 'lost'
-  setTimeout(connect, pause)
-  pause = Math.min(pause * 2, slowest)
+  setTimeout(connect, backoff)
+  backoff = Math.min(backoff * 2, maxBackoff)
 }
 
-function methodsOf(name: string): unknown {
+function createProxy(name: string): unknown {
   return new Proxy(() => undefined, {
-    get: (_, member: string) => methodsOf(name ? `${name}.${member}` : member),
+    get: (_, member: string) => createProxy(name ? `${name}.${member}` : member),
     apply: (_, __, [params]: unknown[]) => call(name, params),
   })
 }
 
-/** The peer's methods, as the TypeScript SDK has them. */
-export const peer = methodsOf('') as Api
+/** A proxy for the peer's API, with the TypeScript SDK's types. */
+export const peer = createProxy('') as Api

@@ -1,18 +1,18 @@
-import { useAsked } from '../data'
+import { useQuery } from '../data'
 import { duration, number } from '../format'
-import { Answer, Bar, Card, Status } from '../parts'
+import { QueryResult, Bar, Card, Status } from '../components'
 import { peer } from '../peer'
 
 const mebibyte = 1024 ** 2
 
 export function Health() {
-  const health = useAsked(() => peer.node.health(), 0, 5000)
-  const info = useAsked(() => peer.node.info(), 0, 5000)
+  const health = useQuery(() => peer.node.health(), 0, 5000)
+  const info = useQuery(() => peer.node.info(), 0, 5000)
   return (
     <>
       {info.data && info.data.underway.length > 0 && (
-        <Card title="Under way">
-          <ul class="underway">
+        <Card title="In progress">
+          <ul class="in-progress">
             {info.data.underway.map(work => (
               <li key={work.what}>
                 {work.what}{' '}
@@ -20,7 +20,7 @@ export function Health() {
                   {work.total > 0 && `${number(work.done)} of ${number(work.total)}, `}
                   {duration(work.seconds * 1000)}
                 </span>
-                {work.total > 0 && <Bar part={work.done} whole={work.total} label={work.what} />}
+                {work.total > 0 && <Bar value={work.done} max={work.total} label={work.what} />}
                 {work.said && <p class="muted">{work.said}</p>}
               </li>
             ))}
@@ -28,10 +28,10 @@ export function Health() {
         </Card>
       )}
       <div class="columns">
-        <Card title="Parts" note={health.data && <Status of={health.data.status} />}>
-          <Answer of={health}>
+        <Card title="Components" note={health.data && <Status of={health.data.status} />}>
+          <QueryResult of={health}>
             {({ parts }) => (
-              <ul class="parts">
+              <ul class="components">
                 {Object.entries(parts ?? {}).sort(([, a], [, b]) => Number(a.status === 'ok') - Number(b.status === 'ok')).map(([name, part]) => (
                   <li key={name} class={part.reason ? 'wide' : ''}>
                     {name} <Status of={part.status} />
@@ -40,13 +40,13 @@ export function Health() {
                 ))}
               </ul>
             )}
-          </Answer>
+          </QueryResult>
         </Card>
         <Card title="This peer">
-          <Answer of={info}>
+          <QueryResult of={info}>
             {i => (
               <dl class="facts">
-                <dt>Peer id</dt>
+                <dt>Peer ID</dt>
                 <dd>
                   <code>{i.peerId}</code>
                 </dd>
@@ -64,7 +64,7 @@ export function Health() {
                 <dd>{i.agentVersion}</dd>
                 <dt>Profile</dt>
                 <dd>{i.profile}</dd>
-                <dt>Running for</dt>
+                <dt>Uptime</dt>
                 <dd>{duration(i.uptimeSeconds * 1000)}</dd>
                 <dt>Memory</dt>
                 <dd>{number(Math.round(i.memoryBytes / mebibyte))} MiB</dd>
@@ -72,7 +72,7 @@ export function Health() {
                 <dd>{number(i.dhtPeers)}</dd>
               </dl>
             )}
-          </Answer>
+          </QueryResult>
         </Card>
       </div>
     </>

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
-import { useAsked } from '../data'
+import { useQuery } from '../data'
 import { date } from '../format'
-import { Answer, Card, Empty, Peer } from '../parts'
+import { QueryResult, Card, Empty, Peer } from '../components'
 import { peer } from '../peer'
 
 interface Note {
@@ -12,29 +12,29 @@ interface Note {
 }
 
 export function Memory() {
-  const [words, write] = useState('')
-  const [scope, widen] = useState<'mine' | 'network'>('mine')
-  const [query, ask] = useState('')
-  const notes = useAsked<Note[]>(() => (query ? peer.memory.recall({ query, scope, limit: 30 }) : peer.memory.list({ limit: 30 })), `${scope} ${query}`)
+  const [input, setInput] = useState('')
+  const [scope, setScope] = useState<'mine' | 'network'>('mine')
+  const [query, setQuery] = useState('')
+  const notes = useQuery<Note[]>(() => (query ? peer.memory.recall({ query, scope, limit: 30 }) : peer.memory.list({ limit: 30 })), `${scope} ${query}`)
   const submit = (event: Event) => {
     event.preventDefault()
-    ask(words.trim())
+    setQuery(input.trim())
   }
   return (
-    <Card title={query ? `Notes on “${query}”` : 'Your latest notes'}>
+    <Card title={query ? `Results for “${query}”` : 'Your recent notes'}>
       <form class="search" role="search" onSubmit={submit}>
-        <input type="search" aria-label="What are you looking for?" placeholder="What are you looking for?" value={words} onInput={e => write(e.currentTarget.value)} />
-        <select aria-label="Whose notes" value={scope} onChange={e => widen(e.currentTarget.value as typeof scope)}>
-          <option value="mine">Yours</option>
-          <option value="network">All that peers share</option>
+        <input type="search" aria-label="Search notes" placeholder="Search notes" value={input} onInput={e => setInput(e.currentTarget.value)} />
+        <select aria-label="Search scope" value={scope} onChange={e => setScope(e.currentTarget.value as typeof scope)}>
+          <option value="mine">Your notes</option>
+          <option value="network">All shared notes</option>
         </select>
         <button class="primary">Search</button>
       </form>
-      {scope === 'network' && <p class="muted">Other peers see hashes of the words that you look for.</p>}
-      <Answer of={notes}>
+      {scope === 'network' && <p class="muted">Other peers see hashes of your search terms.</p>}
+      <QueryResult of={notes}>
         {list =>
           list.length === 0 ? (
-            <Empty title={query ? 'Nothing found' : 'No notes yet'}>{query ? 'Try other words.' : 'What your agents remember is kept on three peers each, and found here by what it says.'}</Empty>
+            <Empty title={query ? 'No results' : 'No notes yet'}>{query ? 'Try different search terms.' : 'Notes that your agents store are replicated to three peers. You can search their content here.'}</Empty>
           ) : (
             <ul class="notes">
               {list.map(note => (
@@ -48,7 +48,7 @@ export function Memory() {
             </ul>
           )
         }
-      </Answer>
+      </QueryResult>
     </Card>
   )
 }

@@ -1,21 +1,21 @@
 import { useState } from 'preact/hooks'
-import { Dialog, Field, Form } from '../parts'
+import { Dialog, Field, Form } from '../components'
 import { peer } from '../peer'
 
 const kinds = [
-  { kind: 'http', title: 'A program that answers HTTP' },
-  { kind: 'mcp', title: 'Tools of an MCP server' },
-  { kind: 'docs-search', title: 'Search in a folder of documents' },
-  { kind: 'table-query', title: 'SQL over a folder of tables' },
+  { kind: 'http', title: 'HTTP endpoint' },
+  { kind: 'mcp', title: 'MCP server' },
+  { kind: 'docs-search', title: 'Document search over a folder' },
+  { kind: 'table-query', title: 'SQL queries over a folder of tables' },
   { kind: 'web-research', title: 'Web research' },
 ] as const
 
 type Kind = (typeof kinds)[number]['kind']
 
-/** Splits a command as a shell does where nothing but quotes is special. */
-const words = (command: string): string[] => [...command.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g)].map(m => m[1] ?? m[2] ?? m[3]!)
+/** Splits a command line into arguments. Quotes are the only shell syntax supported. */
+const splitCommand = (command: string): string[] => [...command.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g)].map(m => m[1] ?? m[2] ?? m[3]!)
 
-/** Offers a tool. For an MCP server that takes two steps: it says what it has, and the seller chooses. */
+/** The dialog for offering a tool. An MCP server takes two steps: list its tools, then select the tools to offer. */
 export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) {
   const [kind, setKind] = useState<Kind>('http')
   const [name, setName] = useState('')
@@ -23,34 +23,34 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
   const [price, setPrice] = useState('0.001')
   const [source, setSource] = useState('')
   const [schema, setSchema] = useState('{ "type": "object" }')
-  const [listed, list] = useState<string[]>()
-  const [wanted, want] = useState<string[]>([])
+  const [serverTools, setServerTools] = useState<string[]>()
+  const [selected, setSelected] = useState<string[]>([])
 
   const registerServer = (tools?: string[]) => {
-    const [command = '', ...args] = words(source)
-    const isAddress = /^https?:/.test(command)
-    return peer.bridge.registerMCPServer({ url: isAddress ? command : `stdio://${command}`, args, price, ...(tools && { tools }) })
+    const [command = '', ...args] = splitCommand(source)
+    const isUrl = /^https?:/.test(command)
+    return peer.bridge.registerMCPServer({ url: isUrl ? command : `stdio://${command}`, args, price, ...(tools && { tools }) })
   }
 
   const submit = async () => {
     if (kind === 'mcp') {
-      if (listed && wanted.length === 0) throw new Error('Choose at least one.')
-      if (listed) return void (await registerServer(wanted))
+      if (serverTools && selected.length === 0) throw new Error('Select at least one tool.')
+      if (serverTools) return void (await registerServer(selected))
       const { available } = await registerServer()
-      list(available ?? [])
+      setServerTools(available ?? [])
       return
     }
     const provider = kind === 'http' ? { type: 'http', url: source } : { type: 'builtin', tool: kind, ...(source && { folder: source }) }
     await peer.tool.register({ name, description, price, inputSchema: kind === 'http' ? JSON.parse(schema) : {}, provider })
   }
 
-  const needsChoice = kind === 'mcp' && !listed
+  const needsChoice = kind === 'mcp' && !serverTools
   return (
     <Dialog title="Offer a tool" onClose={onClose}>
-      <Form action={needsChoice ? 'Show its tools' : 'Offer'} submit={submit} onDone={() => needsChoice || onDone()} onCancel={onClose}>
-        <Field label="What is it?">
+      <Form action={needsChoice ? 'List tools' : 'Offer'} submit={submit} onDone={() => needsChoice || onDone()} onCancel={onClose}>
+        <Field label="Tool type">
           {id => (
-            <select id={id} value={kind} disabled={listed !== undefined} onChange={e => setKind(e.currentTarget.value as Kind)}>
+            <select id={id} value={kind} disabled={serverTools !== undefined} onChange={e => setKind(e.currentTarget.value as Kind)}>
               {kinds.map(k => (
                 <option key={k.kind} value={k.kind}>
                   {k.title}
@@ -64,45 +64,45 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
             <Field label="Name" hint="Letters, digits and _ . -">
               {id => <input id={id} required maxLength={128} pattern="[A-Za-z0-9_.\-]+" value={name} onInput={e => setName(e.currentTarget.value)} />}
             </Field>
-            <Field label="Description" hint="Agents choose by it: say what it does and for what.">
+            <Field label="Description" hint="Agents select tools by their description. Describe what the tool does and when to use it.">
               {id => <textarea id={id} required rows={2} maxLength={8192} value={description} onInput={e => setDescription(e.currentTarget.value)} />}
             </Field>
           </>
         )}
         {kind === 'http' && (
           <>
-            <Field label="Address" hint="The parameters are posted there as JSON.">
+            <Field label="URL" hint="Each call sends its parameters to this URL as a JSON POST request.">
               {id => <input id={id} type="url" required placeholder="http://127.0.0.1:8080/" value={source} onInput={e => setSource(e.currentTarget.value)} />}
             </Field>
-            <Field label="Parameters" hint="A JSON Schema. Calls that do not fit it are refused before they are paid.">
+            <Field label="Input schema" hint="A JSON Schema. Calls that fail validation are rejected before payment.">
               {id => <textarea id={id} class="code" rows={3} spellcheck={false} value={schema} onInput={e => setSchema(e.currentTarget.value)} />}
             </Field>
           </>
         )}
         {kind === 'mcp' && (
-          <Field label="Command or address" hint="As npx -y @modelcontextprotocol/server-everything, or https://…">
-            {id => <input id={id} required disabled={listed !== undefined} value={source} onInput={e => setSource(e.currentTarget.value)} />}
+          <Field label="Command or URL" hint="For example, npx -y @modelcontextprotocol/server-everything, or https://…">
+            {id => <input id={id} required disabled={serverTools !== undefined} value={source} onInput={e => setSource(e.currentTarget.value)} />}
           </Field>
         )}
         {(kind === 'docs-search' || kind === 'table-query') && (
-          <Field label="Folder" hint="Others may read the files in it, and nothing else.">
+          <Field label="Folder" hint="Callers can read only the files in this folder.">
             {id => <input id={id} required placeholder="/srv/documents" value={source} onInput={e => setSource(e.currentTarget.value)} />}
           </Field>
         )}
-        {listed && (
+        {serverTools && (
           <fieldset>
-            <legend>What others may run</legend>
-            {listed.map(tool => (
+            <legend>Tools to offer</legend>
+            {serverTools.map(tool => (
               <label key={tool} class="choice">
-                <input type="checkbox" checked={wanted.includes(tool)} onChange={e => want(e.currentTarget.checked ? [...wanted, tool] : wanted.filter(t => t !== tool))} />
+                <input type="checkbox" checked={selected.includes(tool)} onChange={e => setSelected(e.currentTarget.checked ? [...selected, tool] : selected.filter(t => t !== tool))} />
                 {tool}
               </label>
             ))}
-            <small>The choice takes the place of an earlier one for this server: what you don't choose now is withdrawn.</small>
+            <small>This selection replaces any earlier selection for this server. Unselected tools are withdrawn.</small>
           </fieldset>
         )}
         {!needsChoice && (
-          <Field label="USDC per call" hint="0 makes it free.">
+          <Field label="USDC per call" hint="Enter 0 for a free tool.">
             {id => <input id={id} inputMode="decimal" required value={price} onInput={e => setPrice(e.currentTarget.value)} />}
           </Field>
         )}

@@ -1,40 +1,40 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Neighbour, PeerEvent } from '../../../sdk/typescript/src/api'
-import { callsPerMinute, events, useAsked } from '../data'
+import { callsPerMinute, events, useQuery } from '../data'
 import { duration, number, time, today, toolName } from '../format'
-import { Mesh, standingOf } from '../mesh'
-import { Card, Empty, Money, Peer } from '../parts'
+import { Mesh, getRating } from '../mesh'
+import { Card, Empty, Money, Peer } from '../components'
 import { listen, peer } from '../peer'
 
-const shownPeers = 25
-const shownEvents = 12
+const maxVisiblePeers = 25
+const maxVisibleEvents = 12
 
 export function Overview() {
-  const neighbours = useAsked(() => peer.node.neighbours(), 0, 5000)
-  const [chosen, choose] = useState<string>()
+  const neighbours = useQuery(() => peer.node.neighbours(), 0, 5000)
+  const [selected, select] = useState<string>()
   const peers = neighbours.data ?? []
   return (
     <>
-      <Figures peers={neighbours.data?.length} />
+      <Stats peers={neighbours.data?.length} />
       <div class="columns wide-left">
         <Card title="Network" class="network" note={peers.length > 0 && <Legend />}>
           {neighbours.data?.length === 0 ? (
-            <Empty title="No peers yet">
-              Your peer is alone. <code>hyperspace connect ADDRESS</code> joins one that you know; with <code>hyperspace start --mdns</code> on both sides, peers of your local network find each other.
+            <Empty title="No connected peers">
+              Run <code>hyperspace connect ADDRESS</code> to connect to a known peer. To discover peers on your local network, start each with <code>hyperspace start --mdns</code>.
             </Empty>
           ) : (
-            <Picture peers={peers} chosen={chosen} choose={choose} />
+            <NetworkGraph peers={peers} selected={selected} select={select} />
           )}
         </Card>
         <Activity />
       </div>
-      {peers.length > 0 && <Peers peers={peers} chosen={chosen} choose={choose} />}
+      {peers.length > 0 && <Peers peers={peers} selected={selected} select={select} />}
     </>
   )
 }
 
-function Figures(props: { peers: number | undefined }) {
-  const income = useAsked(() => peer.ledger.income({ by: 'day', since: today() }), 0, 5000)
+function Stats(props: { peers: number | undefined }) {
+  const income = useQuery(() => peer.ledger.income({ by: 'day', since: today() }), 0, 5000)
   const earned = income.data?.length === 0 ? [{ amount: 0, currency: 'USDC', calls: 0 }] : income.data
   return (
     <dl class="figures">
@@ -49,7 +49,7 @@ function Figures(props: { peers: number | undefined }) {
         <dd>{earned ? number(earned.reduce((sum, e) => sum + e.calls, 0)) : '…'}</dd>
       </div>
       <div>
-        <dt>Calls a minute</dt>
+        <dt>Calls per minute</dt>
         <dd>{number(callsPerMinute.value)}</dd>
       </div>
       <div>
@@ -61,52 +61,52 @@ function Figures(props: { peers: number | undefined }) {
 }
 
 const Legend = () => (
-  <ul class="legend" aria-label="Colours">
+  <ul class="legend" aria-label="Legend">
     <li class="good">good</li>
     <li class="quiet">new</li>
     <li class="warn">poor</li>
-    <li class="bad">not trusted</li>
+    <li class="bad">untrusted</li>
   </ul>
 )
 
-interface Choice {
+interface PeerSelectionProps {
   peers: Neighbour[]
-  chosen: string | undefined
-  choose(peerId: string | undefined): void
+  selected: string | undefined
+  select(peerId: string | undefined): void
 }
 
-function Picture({ peers, chosen, choose }: Choice) {
+function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
   const canvas = useRef<HTMLCanvasElement>(null)
   const mesh = useRef<Mesh | undefined>(undefined)
-  const [hovered, hover] = useState<Neighbour>()
+  const [hovered, setHovered] = useState<Neighbour>()
   useEffect(() => {
-    const drawn = (mesh.current = new Mesh(canvas.current!))
-    const silence = listen(news => drawn.play(news.events))
+    const graph = (mesh.current = new Mesh(canvas.current!))
+    const unsubscribe = listen(update => graph.play(update.events))
     return () => {
-      silence()
-      drawn.stop()
+      unsubscribe()
+      graph.stop()
     }
   }, [])
   useEffect(() => mesh.current!.show(peers), [peers])
-  useEffect(() => mesh.current!.choose(chosen), [chosen])
+  useEffect(() => mesh.current!.select(selected), [selected])
   const peerAt = (event: MouseEvent) => mesh.current!.at(event.offsetX, event.offsetY)
   return (
     <figure>
       <canvas
         ref={canvas}
         role="img"
-        aria-label={`This peer and ${peers.length} others around it; the nearer, the faster they answer. The table below has the same.`}
-        onPointerMove={event => hover(peerAt(event))}
-        onPointerLeave={() => hover(undefined)}
-        onClick={event => choose(peerAt(event)?.peerId)}
+        aria-label={`Network graph of this peer and ${peers.length} connected peers. Closer peers have lower latency. The table below lists the same data.`}
+        onPointerMove={event => setHovered(peerAt(event))}
+        onPointerLeave={() => setHovered(undefined)}
+        onClick={event => select(peerAt(event)?.peerId)}
       />
       <figcaption>
         {hovered ? (
           <>
-            <Peer id={hovered.peerId} /> {hovered.latencyMs === null ? 'has not answered yet' : `answers in ${duration(hovered.latencyMs)}`} · {standingOf(hovered)}
+            <Peer id={hovered.peerId} /> {hovered.latencyMs === null ? 'latency unknown' : `latency ${duration(hovered.latencyMs)}`} · {getRating(hovered)}
           </>
         ) : (
-          'The nearer to the middle, the faster a peer answers. Moving points are paid calls.'
+          'Peers closer to the center have lower latency. Moving dots are paid calls.'
         )}
       </figcaption>
     </figure>
@@ -117,10 +117,10 @@ function Activity() {
   return (
     <Card title="Activity">
       {events.value.length === 0 ? (
-        <Empty title="Nothing has happened yet">Calls and payments appear here as they happen.</Empty>
+        <Empty title="No activity yet">Calls and payments appear here as they happen.</Empty>
       ) : (
         <ol class="activity">
-          {events.value.slice(0, shownEvents).map((event, row) => (
+          {events.value.slice(0, maxVisibleEvents).map((event, row) => (
             <Event key={row} of={event} />
           ))}
         </ol>
@@ -134,11 +134,11 @@ function Event({ of: event }: { of: PeerEvent }) {
   return (
     <li class={event.ok ? '' : 'failed'}>
       <time dateTime={event.at}>{time(event.at)}</time>
-      <span class="what">
+      <span class="description">
         {isTrade && <b>{toolName(event.name)}</b>}
         {event.peerId && (
           <>
-            {isTrade && (event.kind === 'sale' ? ' for ' : ' at ')}
+            {isTrade && (event.kind === 'sale' ? ' called by ' : ' on ')}
             <Peer id={event.peerId} />
           </>
         )}
@@ -152,20 +152,20 @@ function Event({ of: event }: { of: PeerEvent }) {
   )
 }
 
-function Peers({ peers, chosen, choose }: Choice) {
+function Peers({ peers, selected, select }: PeerSelectionProps) {
   const [all, showAll] = useState(false)
-  const [query, search] = useState('')
+  const [query, setQuery] = useState('')
   const found = useMemo(
     () =>
       peers
         .filter(p => query === '' || p.peerId.toLowerCase().includes(query.toLowerCase()) || p.agentVersion?.toLowerCase().includes(query.toLowerCase()))
-        .sort((a, b) => Number(b.peerId === chosen) - Number(a.peerId === chosen) || (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || (a.peerId < b.peerId ? -1 : 1)),
-    [peers, query, chosen],
+        .sort((a, b) => Number(b.peerId === selected) - Number(a.peerId === selected) || (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || (a.peerId < b.peerId ? -1 : 1)),
+    [peers, query, selected],
   )
   return (
     <Card
       title="Peers"
-      note={peers.length > shownPeers && <input type="search" placeholder="Find a peer" aria-label="Find a peer" value={query} onInput={e => search(e.currentTarget.value)} />}
+      note={peers.length > maxVisiblePeers && <input type="search" placeholder="Find a peer" aria-label="Find a peer" value={query} onInput={e => setQuery(e.currentTarget.value)} />}
     >
       <div class="scroll" tabIndex={0} role="region" aria-label="Peers">
         <table>
@@ -173,21 +173,21 @@ function Peers({ peers, chosen, choose }: Choice) {
             <tr>
               <th>Peer</th>
               <th class="number">Latency</th>
-              <th>Standing</th>
+              <th>Rating</th>
               <th class="number">Reputation</th>
-              <th>Program</th>
+              <th>Client</th>
             </tr>
           </thead>
           <tbody>
-            {found.slice(0, all ? found.length : shownPeers).map(p => (
-              <tr key={p.peerId} class={p.peerId === chosen ? 'chosen' : ''}>
+            {found.slice(0, all ? found.length : maxVisiblePeers).map(p => (
+              <tr key={p.peerId} class={p.peerId === selected ? 'selected' : ''}>
                 <td>
-                  <button class="plain" aria-pressed={p.peerId === chosen} onClick={() => choose(p.peerId === chosen ? undefined : p.peerId)}>
+                  <button class="plain" aria-pressed={p.peerId === selected} onClick={() => select(p.peerId === selected ? undefined : p.peerId)}>
                     <Peer id={p.peerId} />
                   </button>
                 </td>
                 <td class="number">{p.latencyMs === null ? '–' : duration(p.latencyMs)}</td>
-                <td>{standingOf(p)}</td>
+                <td>{getRating(p)}</td>
                 <td class="number">{Math.round(p.reputation * 100)} %</td>
                 <td class="muted">{p.agentVersion ?? '–'}</td>
               </tr>
@@ -195,7 +195,7 @@ function Peers({ peers, chosen, choose }: Choice) {
           </tbody>
         </table>
       </div>
-      {found.length > shownPeers && !all && (
+      {found.length > maxVisiblePeers && !all && (
         <button class="more" onClick={() => showAll(true)}>
           Show all {number(found.length)}
         </button>

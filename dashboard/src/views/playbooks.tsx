@@ -1,50 +1,50 @@
 import type { Bullet } from '../../../sdk/typescript/src/api'
-import { useAsked } from '../data'
+import { useQuery } from '../data'
 import { number } from '../format'
-import { Answer, Card, Empty } from '../parts'
+import { QueryResult, Card, Empty } from '../components'
 import { peer } from '../peer'
 import { Growth } from './growth'
 
-export function Playbooks({ rest: [chosen] }: { rest: string[] }) {
-  const types = useAsked(() => peer.learning.taskTypes({ limit: 200 }), 0, 5000)
-  const shown = chosen ?? types.data?.find(t => t.followed)?.taskType
+export function Playbooks({ rest: [selected] }: { rest: string[] }) {
+  const types = useQuery(() => peer.learning.taskTypes({ limit: 200 }), 0, 5000)
+  const activeType = selected ?? types.data?.find(t => t.followed)?.taskType
   return (
     <div class="columns wide-right">
-      <Card title="Kinds of tasks">
-        <Answer of={types}>
+      <Card title="Task types">
+        <QueryResult of={types}>
           {list =>
             list.length === 0 ? (
-              <Empty title="Nothing learnt yet">
-                Playbooks grow from recorded runs. <code>hyperspace learn import</code> makes a first one of your agents' transcripts.
+              <Empty title="No playbooks yet">
+                Playbooks are built from recorded runs. Run <code>hyperspace learn import</code> to create one from your agents' transcripts.
               </Empty>
             ) : (
               <ul class="choices">
                 {list.map(t => (
                   <li key={t.taskType}>
-                    <a href={`#/playbooks/${encodeURIComponent(t.taskType)}`} aria-current={t.taskType === shown ? 'true' : undefined}>
+                    <a href={`#/playbooks/${encodeURIComponent(t.taskType)}`} aria-current={t.taskType === activeType ? 'true' : undefined}>
                       <b>{t.taskType}</b>
-                      <small>{[t.followed && 'followed', t.peers > 0 && `${number(t.peers)} of your peers follow it`].filter(Boolean).join(' · ')}</small>
+                      <small>{[t.followed && 'following', t.peers > 0 && `followed by ${number(t.peers)} of your peers`].filter(Boolean).join(' · ')}</small>
                     </a>
                   </li>
                 ))}
               </ul>
             )
           }
-        </Answer>
+        </QueryResult>
       </Card>
-      {shown && <Playbook taskType={shown} />}
+      {activeType && <Playbook taskType={activeType} />}
     </div>
   )
 }
 
 function Playbook({ taskType }: { taskType: string }) {
-  const playbook = useAsked(() => peer.learning.playbook({ taskType }), taskType, 5000)
+  const playbook = useQuery(() => peer.learning.playbook({ taskType }), taskType, 5000)
   return (
     <Card title={taskType}>
-      <Answer of={playbook}>
+      <QueryResult of={playbook}>
         {({ bullets }) =>
           bullets.length === 0 ? (
-            <Empty title="No sentences yet">Runs that went well, beside others that did not, teach what makes the difference.</Empty>
+            <Empty title="No bullets yet">Bullets are lessons learned by comparing successful runs with failed runs.</Empty>
           ) : (
             <>
               <Growth bullets={bullets} />
@@ -55,7 +55,7 @@ function Playbook({ taskType }: { taskType: string }) {
                     {bullets
                       .filter(b => b.section === section)
                       .map(b => (
-                        <Sentence key={b.id} of={b} />
+                        <BulletItem key={b.id} of={b} />
                       ))}
                   </ul>
                 </section>
@@ -63,19 +63,19 @@ function Playbook({ taskType }: { taskType: string }) {
             </>
           )
         }
-      </Answer>
+      </QueryResult>
     </Card>
   )
 }
 
-const Sentence = ({ of: bullet }: { of: Bullet }) => (
+const BulletItem = ({ of: bullet }: { of: Bullet }) => (
   <li>
     <p>{bullet.text}</p>
     <small>
-      {bullet.helpful > 0 && <span class="good">helped {number(bullet.helpful)} ×</span>}
-      {bullet.harmful > 0 && <span class="bad">harmed {number(bullet.harmful)} ×</span>}
+      {bullet.helpful > 0 && <span class="good">helpful {number(bullet.helpful)} ×</span>}
+      {bullet.harmful > 0 && <span class="bad">harmful {number(bullet.harmful)} ×</span>}
       <span>
-        {number(bullet.authors)} {bullet.authors === 1 ? 'peer says so' : 'peers say so'}
+        {number(bullet.authors)} {bullet.authors === 1 ? 'contributing peer' : 'contributing peers'}
       </span>
     </small>
   </li>

@@ -1,39 +1,39 @@
 import type { Session } from '../../../sdk/typescript/src/api'
-import { useAsked } from '../data'
+import { useQuery } from '../data'
 import { date, duration, number, pretty, time, toolName } from '../format'
-import { Answer, Bar, Card, Empty, Money, Status } from '../parts'
+import { QueryResult, Bar, Card, Empty, Money, Status } from '../components'
 import { peer } from '../peer'
 
-export function Sessions({ rest: [chosen] }: { rest: string[] }) {
-  const sessions = useAsked(() => peer.state.list({ limit: 50 }), 0, 5000)
+export function Sessions({ rest: [selected] }: { rest: string[] }) {
+  const sessions = useQuery(() => peer.state.list({ limit: 50 }), 0, 5000)
   return (
     <>
-      {chosen && <Trace id={chosen} />}
-      <Card title={chosen ? 'All sessions' : 'Sessions'}>
-        <Answer of={sessions}>
+      {selected && <Trace id={selected} />}
+      <Card title={selected ? 'All sessions' : 'Sessions'}>
+        <QueryResult of={sessions}>
           {list =>
             list.length === 0 ? (
-              <Empty title="No sessions yet">An agent begins one with a budget, and all that it does and pays in it is listed here.</Empty>
+              <Empty title="No sessions yet">When an agent starts a session with a budget, its calls and payments appear here.</Empty>
             ) : (
               <div class="scroll" tabIndex={0} role="region" aria-label="Sessions">
                 <table>
                   <thead>
                     <tr>
-                      <th>Began</th>
+                      <th>Started</th>
                       <th>Agent</th>
                       <th>Status</th>
                       <th class="number">Steps</th>
                       <th class="number">Spent</th>
-                      <th>Of its budget</th>
+                      <th>Budget used</th>
                     </tr>
                   </thead>
                   <tbody>
                     {list.map(s => (
-                      <tr key={s.id} class={s.id === chosen ? 'chosen' : ''}>
+                      <tr key={s.id} class={s.id === selected ? 'selected' : ''}>
                         <td>
                           <a href={`#/sessions/${s.id}`}>{date(s.startedAt)}</a>
                         </td>
-                        <td>{s.agentId ?? <span class="muted">{s.id.startsWith('ses_task_') ? 'a task' : '–'}</span>}</td>
+                        <td>{s.agentId ?? <span class="muted">{s.id.startsWith('ses_task_') ? 'task' : '–'}</span>}</td>
                         <td>
                           <Status of={s.status} />
                         </td>
@@ -42,7 +42,7 @@ export function Sessions({ rest: [chosen] }: { rest: string[] }) {
                           <Money of={s.budget.spent} currency={s.budget.currency} />
                         </td>
                         <td>
-                          <Bar part={s.budget.spent + s.budget.reserved} whole={s.budget.max} label={`${s.budget.spent} of ${s.budget.max} ${s.budget.currency}`} />
+                          <Bar value={s.budget.spent + s.budget.reserved} max={s.budget.max} label={`${s.budget.spent} of ${s.budget.max} ${s.budget.currency}`} />
                         </td>
                       </tr>
                     ))}
@@ -51,17 +51,17 @@ export function Sessions({ rest: [chosen] }: { rest: string[] }) {
               </div>
             )
           }
-        </Answer>
+        </QueryResult>
       </Card>
     </>
   )
 }
 
 function Trace({ id }: { id: string }) {
-  const session = useAsked(() => peer.state.get({ sessionId: id }), id, 3000, s => s.status !== 'active')
+  const session = useQuery(() => peer.state.get({ sessionId: id }), id, 3000, s => s.status !== 'active')
   return (
     <Card title={session.data?.agentId ?? 'Session'} note={session.data && <Status of={session.data.status} />}>
-      <Answer of={session}>{s => <Steps session={s} />}</Answer>
+      <QueryResult of={session}>{s => <Steps session={s} />}</QueryResult>
     </Card>
   )
 }
@@ -77,20 +77,20 @@ function Steps({ session: { id, budget, trace } }: { session: Session }) {
           </dd>
         </div>
         <div>
-          <dt>Set aside</dt>
+          <dt>Reserved</dt>
           <dd>
             <Money of={budget.reserved} currency={budget.currency} />
           </dd>
         </div>
         <div>
-          <dt>Left</dt>
+          <dt>Remaining</dt>
           <dd>
             <Money of={budget.remaining} currency={budget.currency} />
           </dd>
         </div>
       </dl>
       {trace.length === 0 ? (
-        <Empty title="Nothing done in it yet" />
+        <Empty title="No steps yet" />
       ) : (
         <ol class="trace">
           {[...trace].reverse().map(step => (
@@ -102,7 +102,7 @@ function Steps({ session: { id, budget, trace } }: { session: Session }) {
                   <span class="muted">{duration(step.durationMs)}</span>
                   {step.cost > 0 && <Money of={step.cost} currency={budget.currency} />}
                 </summary>
-                {step.error && <p class="problem">{step.error}</p>}
+                {step.error && <p class="error">{step.error}</p>}
                 {step.input != null && <pre>{pretty(step.input)}</pre>}
                 {step.output != null && <pre>{pretty(step.output)}</pre>}
               </details>

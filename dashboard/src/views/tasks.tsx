@@ -1,39 +1,39 @@
 import type { ListedTask, TaskResult } from '../../../sdk/typescript/src/api'
-import { useAsked } from '../data'
+import { useQuery } from '../data'
 import { amount, date, duration, pretty, toolName } from '../format'
-import { Answer, Card, Empty, Status } from '../parts'
+import { QueryResult, Card, Empty, Status } from '../components'
 import { peer } from '../peer'
 
-// What a task has others do is paid out of a session of its own, which is named after it.
+// Each task pays for its subtasks from a dedicated session, whose ID is derived from the task ID.
 const sessionOf = (taskId: string): string => `ses_${taskId}`
-const isPart = (task: ListedTask): boolean => task.sessionId?.startsWith(sessionOf('task_')) === true
+const isSubtask = (task: ListedTask): boolean => task.sessionId?.startsWith(sessionOf('task_')) === true
 
-export function Tasks({ rest: [chosen] }: { rest: string[] }) {
-  const tasks = useAsked(async () => (await peer.recursive.list({ limit: 100 })).filter(t => !isPart(t)), 0, 3000)
+export function Tasks({ rest: [selected] }: { rest: string[] }) {
+  const tasks = useQuery(async () => (await peer.recursive.list({ limit: 100 })).filter(t => !isSubtask(t)), 0, 3000)
   return (
     <>
-      {chosen && <Task id={chosen} />}
-      <Card title={chosen ? 'All tasks' : 'Tasks'}>
-        <Answer of={tasks}>
+      {selected && <Task id={selected} />}
+      <Card title={selected ? 'All tasks' : 'Tasks'}>
+        <QueryResult of={tasks}>
           {list =>
             list.length === 0 ? (
               <Empty title="No tasks yet">
-                Have one done by agents of other peers: <code>hyperspace task run "…"</code>
+                Delegate a task to agents on other peers: <code>hyperspace task run "…"</code>
               </Empty>
             ) : (
               <div class="scroll" tabIndex={0} role="region" aria-label="Tasks">
                 <table>
                   <thead>
                     <tr>
-                      <th>Began</th>
+                      <th>Started</th>
                       <th>Type</th>
                       <th>Status</th>
-                      <th class="number">Took</th>
+                      <th class="number">Duration</th>
                     </tr>
                   </thead>
                   <tbody>
                     {list.map(t => (
-                      <tr key={t.taskId} class={t.taskId === chosen ? 'chosen' : ''}>
+                      <tr key={t.taskId} class={t.taskId === selected ? 'selected' : ''}>
                         <td>
                           <a href={`#/tasks/${t.taskId}`}>{date(t.startedAt)}</a>
                         </td>
@@ -49,17 +49,17 @@ export function Tasks({ rest: [chosen] }: { rest: string[] }) {
               </div>
             )
           }
-        </Answer>
+        </QueryResult>
       </Card>
     </>
   )
 }
 
 function Task({ id }: { id: string }) {
-  const task = useAsked(() => peer.recursive.get({ taskId: id }), id, 2000, t => Boolean(t.endedAt))
+  const task = useQuery(() => peer.recursive.get({ taskId: id }), id, 2000, t => Boolean(t.endedAt))
   return (
     <Card title="Task" note={task.data && <Status of={task.data.status} />}>
-      <Answer of={task}>
+      <QueryResult of={task}>
         {t => (
           <>
             <dl class="figures small">
@@ -68,11 +68,11 @@ function Task({ id }: { id: string }) {
                 <dd>{amount(t.spent)}</dd>
               </div>
               <div>
-                <dt>At most</dt>
+                <dt>Budget</dt>
                 <dd>{amount(t.budget)}</dd>
               </div>
               <div>
-                <dt>Took</dt>
+                <dt>Duration</dt>
                 <dd>{duration((t.endedAt ? Date.parse(t.endedAt) : Date.now()) - Date.parse(t.startedAt))}</dd>
               </div>
             </dl>
@@ -81,15 +81,15 @@ function Task({ id }: { id: string }) {
             </ul>
           </>
         )}
-      </Answer>
+      </QueryResult>
     </Card>
   )
 }
 
-/** The steps of a task; those that are plans of their own with theirs, and at last the tasks that its workers have begun. */
+/** Renders a task's steps with their nested plans, followed by the subtasks that its workers started. */
 function Steps({ task }: { task: TaskResult }) {
-  const answer = useAsked(() => peer.recursive.list({ sessionId: sessionOf(task.taskId) }), task.taskId, task.endedAt ? 0 : 2000)
-  const parts = [...(answer.data ?? [])].reverse().filter(part => !task.steps.some(step => step.taskId === part.taskId))
+  const children = useQuery(() => peer.recursive.list({ sessionId: sessionOf(task.taskId) }), task.taskId, task.endedAt ? 0 : 2000)
+  const subtasks = [...(children.data ?? [])].reverse().filter(subtask => !task.steps.some(step => step.taskId === subtask.taskId))
   return (
     <>
       {task.steps.map(step => (
@@ -98,22 +98,22 @@ function Steps({ task }: { task: TaskResult }) {
             <Status of={step.status} /> <b>{step.id}</b> <span class="muted">{step.worker ? toolName(step.worker) : step.work}</span>
             {step.cost > 0 && <span class="money">{amount(step.cost)}</span>}
           </div>
-          {(step.error ?? step.progress) && <p class={step.error ? 'problem' : 'muted'}>{step.error ?? step.progress}</p>}
-          {step.taskId && <Part id={step.taskId} />}
+          {(step.error ?? step.progress) && <p class={step.error ? 'error' : 'muted'}>{step.error ?? step.progress}</p>}
+          {step.taskId && <Subtask id={step.taskId} />}
         </li>
       ))}
-      {parts.map(part => (
-        <li key={part.taskId}>
+      {subtasks.map(subtask => (
+        <li key={subtask.taskId}>
           <div>
-            <Status of={part.status} /> <b>{part.taskType ?? 'part'}</b>
+            <Status of={subtask.status} /> <b>{subtask.taskType ?? 'subtask'}</b>
           </div>
-          <Part id={part.taskId} />
+          <Subtask id={subtask.taskId} />
         </li>
       ))}
       {task.output != null && (
         <li>
           <details>
-            <summary>What came of it</summary>
+            <summary>Output</summary>
             <pre>{pretty(task.output)}</pre>
           </details>
         </li>
@@ -122,8 +122,8 @@ function Steps({ task }: { task: TaskResult }) {
   )
 }
 
-function Part({ id }: { id: string }) {
-  const task = useAsked(() => peer.recursive.get({ taskId: id }), id, 2000, t => Boolean(t.endedAt))
+function Subtask({ id }: { id: string }) {
+  const task = useQuery(() => peer.recursive.get({ taskId: id }), id, 2000, t => Boolean(t.endedAt))
   return (
     task.data && (
       <ul class="tree">

@@ -1,33 +1,33 @@
 import { useState } from 'preact/hooks'
 import type { Income, Tool } from '../../../sdk/typescript/src/api'
-import { useAsked } from '../data'
+import { useQuery } from '../data'
 import { amount, day, number } from '../format'
-import { Answer, Card, Dialog, Empty, Field, Form, Money, Peer } from '../parts'
+import { QueryResult, Card, Dialog, Empty, Field, Form, Money, Peer } from '../components'
 import { peer } from '../peer'
 import { Offer } from './offer'
 
-type Change = { what: 'offer' } | { what: 'price' | 'withdraw'; tool: Tool }
+type Change = { kind: 'offer' } | { kind: 'price' | 'withdraw'; tool: Tool }
 
 const days = 14
-const milliseconds = 86_400_000
+const msPerDay = 86_400_000
 
 export function Tools() {
-  const tools = useAsked(() => peer.tool.list(), 0, 5000)
-  const income = useAsked(() => peer.ledger.income({ by: 'tool', limit: 1000 }), 0, 5000)
-  const [change, begin] = useState<Change>()
-  const close = () => begin(undefined)
+  const tools = useQuery(() => peer.tool.list(), 0, 5000)
+  const income = useQuery(() => peer.ledger.income({ by: 'tool', limit: 1000 }), 0, 5000)
+  const [change, setChange] = useState<Change>()
+  const close = () => setChange(undefined)
   const done = () => {
     close()
     tools.refresh()
   }
   return (
     <>
-      <Card title="Your tools" note={<button class="primary" onClick={() => begin({ what: 'offer' })}>Offer a tool</button>}>
-        <Answer of={tools}>
+      <Card title="Your tools" note={<button class="primary" onClick={() => setChange({ kind: 'offer' })}>Offer a tool</button>}>
+        <QueryResult of={tools}>
           {list =>
             list.length === 0 ? (
-              <Empty title="You offer nothing yet">
-                Offer a program, an MCP server or a folder of documents. Other peers find it, run it, and pay your price for each call.
+              <Empty title="No tools yet">
+                Offer an HTTP endpoint, an MCP server or a folder of documents. Other peers can discover your tools and pay your price for each call.
               </Empty>
             ) : (
               <div class="scroll" tabIndex={0} role="region" aria-label="Your tools">
@@ -39,33 +39,33 @@ export function Tools() {
                       <th class="number">Calls sold</th>
                       <th class="number">Earned</th>
                       <th>
-                        <span class="heard">Actions</span>
+                        <span class="sr-only">Actions</span>
                       </th>
                     </tr>
                   </thead>
                   <tbody>
                     {list.map(tool => (
-                      <Row key={tool.id} tool={tool} income={income.data?.filter(i => i.name === tool.name)} begin={begin} />
+                      <Row key={tool.id} tool={tool} income={income.data?.filter(i => i.name === tool.name)} setChange={setChange} />
                     ))}
                   </tbody>
                 </table>
               </div>
             )
           }
-        </Answer>
+        </QueryResult>
       </Card>
       <div class="columns">
-        <Days />
+        <DailyEarnings />
         <Buyers />
       </div>
-      {change?.what === 'offer' && <Offer onClose={close} onDone={done} />}
-      {change?.what === 'price' && <Price tool={change.tool} onClose={close} onDone={done} />}
-      {change?.what === 'withdraw' && <Withdraw tool={change.tool} onClose={close} onDone={done} />}
+      {change?.kind === 'offer' && <Offer onClose={close} onDone={done} />}
+      {change?.kind === 'price' && <Price tool={change.tool} onClose={close} onDone={done} />}
+      {change?.kind === 'withdraw' && <Withdraw tool={change.tool} onClose={close} onDone={done} />}
     </>
   )
 }
 
-function Row({ tool, income, begin }: { tool: Tool; income: Income[] | undefined; begin(change: Change): void }) {
+function Row({ tool, income, setChange }: { tool: Tool; income: Income[] | undefined; setChange(change: Change): void }) {
   return (
     <tr>
       <td>
@@ -79,10 +79,10 @@ function Row({ tool, income, begin }: { tool: Tool; income: Income[] | undefined
       <td class="number" data-name="Calls sold">{income ? number(income.reduce((sum, i) => sum + i.calls, 0)) : '…'}</td>
       <td class="number" data-name="Earned">{!income ? '…' : income.length === 0 ? '–' : income.map(i => <Money key={i.currency} of={i.amount} currency={i.currency} />)}</td>
       <td class="actions">
-        <button aria-label={`Change the price of ${tool.name}`} onClick={() => begin({ what: 'price', tool })}>
+        <button aria-label={`Change the price of ${tool.name}`} onClick={() => setChange({ kind: 'price', tool })}>
           Price
         </button>
-        <button aria-label={`Withdraw ${tool.name}`} onClick={() => begin({ what: 'withdraw', tool })}>
+        <button aria-label={`Withdraw ${tool.name}`} onClick={() => setChange({ kind: 'withdraw', tool })}>
           Withdraw
         </button>
       </td>
@@ -90,18 +90,18 @@ function Row({ tool, income, begin }: { tool: Tool; income: Income[] | undefined
   )
 }
 
-interface Ending {
+interface ToolDialogProps {
   tool: Tool
   onClose(): void
   onDone(): void
 }
 
-function Price({ tool, onClose, onDone }: Ending) {
+function Price({ tool, onClose, onDone }: ToolDialogProps) {
   const [price, setPrice] = useState(String(tool.price))
   return (
     <Dialog title={`Price of ${tool.name}`} onClose={onClose}>
       <Form action="Change price" submit={() => peer.tool.price({ name: tool.name, price })} onDone={onDone} onCancel={onClose}>
-        <Field label={`${tool.currency} per ${tool.perTokens > 0 ? `${number(tool.perTokens)} tokens` : 'call'}`} hint="0 makes it free. Who has agreed to the old price is asked again.">
+        <Field label={`${tool.currency} per ${tool.perTokens > 0 ? `${number(tool.perTokens)} tokens` : 'call'}`} hint="Enter 0 for a free tool. Callers who approved the old price are asked to approve the new one.">
           {id => <input id={id} inputMode="decimal" required autofocus value={price} onInput={e => setPrice(e.currentTarget.value)} />}
         </Field>
       </Form>
@@ -109,37 +109,37 @@ function Price({ tool, onClose, onDone }: Ending) {
   )
 }
 
-function Withdraw({ tool, onClose, onDone }: Ending) {
+function Withdraw({ tool, onClose, onDone }: ToolDialogProps) {
   return (
     <Dialog title={`Withdraw ${tool.name}?`} onClose={onClose}>
       <Form action="Withdraw" danger submit={() => peer.tool.unregister({ name: tool.name })} onDone={onDone} onCancel={onClose}>
-        <p>Other peers can't find or call it any more. What it has earned stays yours.</p>
+        <p>Other peers will no longer be able to discover or call this tool. You keep its earnings.</p>
       </Form>
     </Dialog>
   )
 }
 
-function Days() {
-  const since = new Date(Date.now() - (days - 1) * milliseconds).toISOString().slice(0, 10)
-  const income = useAsked(() => peer.ledger.income({ by: 'day', since: `${since}T00:00:00Z` }), 0, 10_000)
+function DailyEarnings() {
+  const since = new Date(Date.now() - (days - 1) * msPerDay).toISOString().slice(0, 10)
+  const income = useQuery(() => peer.ledger.income({ by: 'day', since: `${since}T00:00:00Z` }), 0, 10_000)
   return (
-    <Card title="Earned by day" note={<small class="muted">last {days} days</small>}>
-      <Answer of={income}>
+    <Card title="Daily earnings" note={<small class="muted">last {days} days</small>}>
+      <QueryResult of={income}>
         {sums => {
           const currency = sums[0]?.currency
           const byDay = new Map(sums.filter(s => s.currency === currency).map(s => [s.name, Number(s.amount)]))
-          const bars = Array.from({ length: days }, (_, i) => new Date(Date.parse(since) + i * milliseconds).toISOString().slice(0, 10))
-          const most = Math.max(...byDay.values(), 0)
-          return most === 0 ? (
-            <Empty title="Nothing earned yet">Each day with sales becomes a bar here.</Empty>
+          const bars = Array.from({ length: days }, (_, i) => new Date(Date.parse(since) + i * msPerDay).toISOString().slice(0, 10))
+          const max = Math.max(...byDay.values(), 0)
+          return max === 0 ? (
+            <Empty title="No earnings yet">Daily earnings appear here after your first sale.</Empty>
           ) : (
             <ol class="days">
               {bars.map((name, i) => {
                 const earned = byDay.get(name) ?? 0
                 return (
                   <li key={name} title={`${day(name)}: ${amount(earned)} ${currency}`}>
-                    <span class="heard">{`${day(name)}: ${amount(earned)} ${currency}`}</span>
-                    <i style={{ height: `${(100 * earned) / most}%` }} />
+                    <span class="sr-only">{`${day(name)}: ${amount(earned)} ${currency}`}</span>
+                    <i style={{ height: `${(100 * earned) / max}%` }} />
                     {(i % 4 === 1 || i === days - 1) && <small aria-hidden="true">{day(name)}</small>}
                   </li>
                 )
@@ -147,19 +147,19 @@ function Days() {
             </ol>
           )
         }}
-      </Answer>
+      </QueryResult>
     </Card>
   )
 }
 
 function Buyers() {
-  const income = useAsked(() => peer.ledger.income({ by: 'buyer', limit: 8 }), 0, 10_000)
+  const income = useQuery(() => peer.ledger.income({ by: 'buyer', limit: 8 }), 0, 10_000)
   return (
-    <Card title="Best customers">
-      <Answer of={income}>
+    <Card title="Top customers">
+      <QueryResult of={income}>
         {buyers =>
           buyers.length === 0 ? (
-            <Empty title="No customers yet">Who buys most from you is listed here.</Empty>
+            <Empty title="No customers yet">The peers that spend the max on your tools appear here.</Empty>
           ) : (
             <table>
               <thead>
@@ -185,7 +185,7 @@ function Buyers() {
             </table>
           )
         }
-      </Answer>
+      </QueryResult>
     </Card>
   )
 }

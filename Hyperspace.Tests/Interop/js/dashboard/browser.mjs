@@ -6,14 +6,14 @@ import { chromium } from 'playwright-core'
 const names = ['chromium', 'chromium-browser', 'google-chrome']
 const axe = readFileSync(fileURLToPath(import.meta.resolve('axe-core/axe.min.js')), 'utf8')
 
-/** The machine's own Chromium. */
+/** Launches the Chromium installed on this machine. */
 export const launch = (args = []) =>
   chromium.launch({
     executablePath: process.env.PATH.split(delimiter).flatMap(folder => names.map(name => join(folder, name))).find(existsSync),
     args: ['--disable-gpu', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []), ...args],
   })
 
-/** What axe finds on the page that keeps people from using it. */
+/** Returns the serious and critical accessibility violations that axe finds on the page. */
 export async function findings(page) {
   await page.evaluate(axe)
   const { violations } = await page.evaluate(() => globalThis.axe.run())

@@ -1,5 +1,6 @@
-// node frames.mjs LINK TOKEN SECONDS PEERS EVENTS: the first paint of a peer's dashboard, and its main thread's work a frame while a network of so many
-// peers has so many events a second. That network is made up here; all other answers are the peer's own.
+// Usage: node frames.mjs LINK TOKEN SECONDS PEERS EVENTS
+// Measures the dashboard's first paint and its main-thread time per frame, with PEERS peers and EVENTS events per second. The peers and events are
+// simulated. All other responses come from a real peer.
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { extname } from 'node:path'
@@ -20,7 +21,7 @@ const neighbours = Array.from({ length: Number(peers) }, (_, i) => ({
 }))
 
 let number = 0
-const happened = () => ({
+const createEvent = () => ({
   number: ++number,
   at: new Date().toISOString(),
   kind: number % 2 ? 'sale' : 'call',
@@ -34,7 +35,7 @@ const happened = () => ({
   error: null,
 })
 
-async function answer(text) {
+async function respond(text) {
   const { id, method } = JSON.parse(text)
   if (method === 'node.neighbours') return JSON.stringify({ jsonrpc: '2.0', id, result: neighbours })
   const reply = await fetch(new URL('/rpc', link), { method: 'POST', headers: { authorization: `Bearer ${token}` }, body: text })
@@ -47,15 +48,15 @@ const server = createServer((request, response) => {
   response.end(readFileSync(new URL(path, files)))
 })
 new WebSocketServer({ server, handleProtocols: () => 'hyperspace' }).on('connection', socket => {
-  socket.on('message', async text => socket.send(await answer(String(text))))
-  const batch = () => Array.from({ length: (Number(events) * interval) / 1000 }, happened)
+  socket.on('message', async text => socket.send(await respond(String(text))))
+  const batch = () => Array.from({ length: (Number(events) * interval) / 1000 }, createEvent)
   const timer = setInterval(() => socket.send(JSON.stringify({ jsonrpc: '2.0', method: 'node.events', params: { events: batch(), leftOut: 0 } })), interval)
   socket.on('close', () => clearInterval(timer))
 })
 await new Promise(listening => server.listen(0, '127.0.0.1', listening))
 
-/** Work of the page's main thread from one frame that it handed on to the next, in milliseconds of processor time, the least first. */
-function workOf({ traceEvents }) {
+/** Returns the main thread's CPU time between consecutive committed frames, in milliseconds, sorted ascending. */
+function getFrameTimes({ traceEvents }) {
   const threadOf = event => `${event.pid} ${event.tid}`
   const frames = traceEvents.filter(e => e.name === 'BeginCommitCompositorFrame')
   const page = threadOf(frames[0])
@@ -76,7 +77,7 @@ try {
   await page.goto(link)
   await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor()
 
-  // The first paint in a browser that runs, and has none of the page's files.
+  // Measure the first paint in a running browser with the cache disabled.
   const paints = []
   const session = await context.newCDPSession(page)
   await session.send('Network.setCacheDisabled', { cacheDisabled: true })
@@ -91,7 +92,7 @@ try {
   await page.getByText(`Show all ${Number(peers).toLocaleString('en-US')}`).waitFor()
   await browser.startTracing(page, { categories: ['toplevel', 'devtools.timeline', 'disabled-by-default-devtools.timeline'] })
   await new Promise(done => setTimeout(done, Number(seconds) * 1000))
-  const work = workOf(JSON.parse((await browser.stopTracing()).toString()))
+  const work = getFrameTimes(JSON.parse((await browser.stopTracing()).toString()))
   const at = share => work[Math.min(work.length - 1, Math.floor(share * work.length))] ?? null
   console.log(JSON.stringify({ firstPaintMs: paints.sort((a, b) => a - b)[5], frames: work.length, p50Ms: at(0.5), p95Ms: at(0.95), p99Ms: at(0.99), mostMs: at(1) }))
 } finally {

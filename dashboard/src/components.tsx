@@ -1,9 +1,9 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
-import type { Asked } from './data'
+import type { Query } from './data'
 import { amount, shortPeer } from './format'
 
-/** A part of a view with its heading. */
+/** A titled section of a view. */
 export function Card(props: { title: string; note?: ComponentChildren; class?: string; children: ComponentChildren }) {
   const id = useId()
   return (
@@ -17,7 +17,7 @@ export function Card(props: { title: string; note?: ComponentChildren; class?: s
   )
 }
 
-/** What there is to say while there is nothing to show. */
+/** An empty-state message. */
 export const Empty = (props: { title: string; children?: ComponentChildren }) => (
   <div class="empty">
     <strong>{props.title}</strong>
@@ -25,10 +25,10 @@ export const Empty = (props: { title: string; children?: ComponentChildren }) =>
   </div>
 )
 
-/** Waits for an answer, and tells why there is none. */
-export function Answer<T>(props: { of: Asked<T>; children(data: T): ComponentChildren }) {
+/** Renders a query's result, its error, or a loading placeholder. */
+export function QueryResult<T>(props: { of: Query<T>; children(data: T): ComponentChildren }) {
   if (props.of.data !== undefined) return <>{props.children(props.of.data)}</>
-  return props.of.error ? <p class="problem">{props.of.error}</p> : <div class="waiting" aria-label="Loading" />
+  return props.of.error ? <p class="error">{props.of.error}</p> : <div class="waiting" aria-label="Loading" />
 }
 
 export const Money = (props: { of: number | string; currency: string; sign?: '+' | '−'; class?: string }) => (
@@ -50,13 +50,13 @@ const tones: Record<string, string> = {
 
 export const Status = (props: { of: string }) => <span class={`status ${tones[props.of] ?? 'quiet'}`}>{props.of}</span>
 
-/** How much of a whole. */
-export function Bar(props: { part: number; whole: number; label: string }) {
-  const share = props.whole > 0 ? Math.min(1, props.part / props.whole) : 0
+/** A bar that shows a fraction of a total. */
+export function Bar(props: { value: number; max: number; label: string }) {
+  const share = props.max > 0 ? Math.min(1, props.value / props.max) : 0
   return <meter class="bar" min={0} max={1} value={share} aria-label={props.label} />
 }
 
-/** A dialog of the browser: it keeps the focus, and Escape closes it. */
+/** A native modal dialog, which traps focus and closes on Escape. */
 export function Dialog(props: { title: string; onClose(): void; children: ComponentChildren }) {
   const dialog = useRef<HTMLDialogElement>(null)
   const id = useId()
@@ -69,7 +69,7 @@ export function Dialog(props: { title: string; onClose(): void; children: Compon
   )
 }
 
-/** A form that does something at the peer: its button waits for the answer, and a refusal is shown as the peer says it. */
+/** A form that calls the peer. The submit button is disabled during the call, and the peer's error message is shown on failure. */
 export function Form(props: { action: string; danger?: boolean; submit(): Promise<unknown>; onDone(): void; onCancel(): void; children: ComponentChildren }) {
   const [state, setState] = useState<{ busy: boolean; error?: string }>({ busy: false })
   const submit = async (event: Event) => {
@@ -88,7 +88,7 @@ export function Form(props: { action: string; danger?: boolean; submit(): Promis
     <form onSubmit={submit}>
       {props.children}
       {state.error && (
-        <p class="problem" role="alert">
+        <p class="error" role="alert">
           {state.error}
         </p>
       )}
@@ -97,7 +97,7 @@ export function Form(props: { action: string; danger?: boolean; submit(): Promis
           Cancel
         </button>
         <button type="submit" class={props.danger ? 'danger' : 'primary'} disabled={state.busy}>
-          {state.busy ? 'One moment…' : props.action}
+          {state.busy ? 'Submitting…' : props.action}
         </button>
       </footer>
     </form>

@@ -1,1 +1,0 @@
-import{e as n}from"./entry-D1pWkuXw.js";async function t(){const e=await n().catch(()=>!1);e&&location.reload(),e===!1&&(document.getElementById("why").textContent="This link was used before, or is too old. For a new one, run")}addEventListener("hashchange",()=>{t()});addEventListener("storage",()=>location.reload());t();
