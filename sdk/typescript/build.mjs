@@ -9,5 +9,5 @@ for (const [folder, module] of [['esm', 'esnext'], ['cjs', 'commonjs']]) {
   const tsc = fileURLToPath(new URL('node_modules/typescript/bin/tsc', here))
   execFileSync(process.execPath, [tsc, '-p', fileURLToPath(here), '--module', module, '--outDir', `dist/${folder}`], { cwd: here, stdio: 'inherit' })
 }
-// Files below it are no ES modules, though the package's are.
+// Mark dist/cjs as CommonJS, because the package's own type is "module".
 writeFileSync(new URL('dist/cjs/package.json', here), '{ "type": "commonjs" }\n')

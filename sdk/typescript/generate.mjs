@@ -1,22 +1,22 @@
-// Writes src/api.ts, the types of the local API, from ../openrpc.json. With --check it fails instead when that would change the file.
+// Generates src/api.ts, the local API's types, from ../openrpc.json. With --check, fails if the file is out of date instead of writing it.
 import { readFileSync, writeFileSync } from 'node:fs'
 
 const contract = JSON.parse(readFileSync(new URL('../openrpc.json', import.meta.url), 'utf8'))
 const file = new URL('src/api.ts', import.meta.url)
 const records = contract.components.schemas
 
-// Requests may write amounts as text and null for what they leave out; results are as they are.
-const taken = new Set()
-for (const method of contract.methods) for (const param of method.params) reach(param.schema)
+// The records used in requests. Unlike results, requests accept amounts as strings and null for omitted fields.
+const inputRecords = new Set()
+for (const method of contract.methods) for (const param of method.params) collectInputs(param.schema)
 
-function reach(schema) {
+function collectInputs(schema) {
   if (schema?.$ref) {
     const name = nameOf(schema.$ref)
-    if (taken.has(name)) return
-    taken.add(name)
-    return reach(records[name])
+    if (inputRecords.has(name)) return
+    inputRecords.add(name)
+    return collectInputs(records[name])
   }
-  if (schema && typeof schema === 'object') Object.values(schema).forEach(reach)
+  if (schema && typeof schema === 'object') Object.values(schema).forEach(collectInputs)
 }
 
 function nameOf(ref) {
@@ -51,27 +51,27 @@ function comment(text, indent = '') {
   return `${indent}/** ${text.replaceAll('*/', '* /')} */\n`
 }
 
-function members(list, isTaken) {
+function members(list, isInput) {
   return list
     .map(({ name, schema, required, description }) => {
-      const bounds = isTaken && schema.default !== undefined && schema.default !== null ? ` ${JSON.stringify(schema.default)} unless given.` : ''
+      const defaultNote = isInput && schema.default !== undefined && schema.default !== null ? ` Default: ${JSON.stringify(schema.default)}.` : ''
       const type = typeOf(schema)
-      const isFree = type === 'unknown' || type.endsWith('| null')
-      return comment(description + bounds, '  ') + `  ${name}${required ? '' : '?'}: ${type}${isTaken && !required && !isFree ? ' | null | undefined' : ''}\n`
+      const allowsNull = type === 'unknown' || type.endsWith('| null')
+      return comment(description + defaultNote, '  ') + `  ${name}${required ? '' : '?'}: ${type}${isInput && !required && !allowsNull ? ' | null | undefined' : ''}\n`
     })
     .join('')
 }
 
-function record(name, schema, isTaken) {
+function record(name, schema, isInput) {
   const required = new Set(schema.required)
   const list = Object.entries(schema.properties).map(([member, s]) => ({
     name: member,
     schema: s,
-    // A result has every member, unless its schema says that it may be left out.
+    // A result field is always present unless its schema marks it optional.
     required: required.has(member),
     description: s.description,
   }))
-  return comment(schema.description) + `export interface ${name} {\n${members(list, isTaken)}}\n`
+  return comment(schema.description) + `export interface ${name} {\n${members(list, isInput)}}\n`
 }
 
 const pascal = method => method.replace(/(^|\.)(\w)/g, (_, _dot, letter) => letter.toUpperCase())
@@ -79,9 +79,9 @@ const paramsOf = method => `${pascal(method.name)}Params`
 
 const requests = contract.methods
   .filter(method => method.params.length > 0)
-  .map(method => comment(`What ${method.name} takes.`) + `export interface ${paramsOf(method)} {\n${members(method.params, true)}}\n`)
+  .map(method => comment(`The parameters of ${method.name}.`) + `export interface ${paramsOf(method)} {\n${members(method.params, true)}}\n`)
 
-// tool.invoke is a member of tool, and micropayments.channel.pay of micropayments.channel.
+// Nest methods by their dotted names: tool.invoke goes under tool, and micropayments.channel.pay under micropayments.channel.
 const tree = {}
 for (const method of contract.methods) {
   const path = method.name.split('.')
@@ -100,44 +100,44 @@ function group(node, indent) {
     .join('')
 }
 
-const repeats = contract.methods.map(method => {
-  const how = method['x-repeatable'] ? 'true' : method['x-idempotency-key'] ? JSON.stringify(method['x-idempotency-key']) : 'false'
-  return `  ${JSON.stringify(method.name)}: ${how},\n`
+const retryPolicies = contract.methods.map(method => {
+  const policy = method['x-repeatable'] ? 'true' : method['x-idempotency-key'] ? JSON.stringify(method['x-idempotency-key']) : 'false'
+  return `  ${JSON.stringify(method.name)}: ${policy},\n`
 })
 
-const text = `// Generated from ../../openrpc.json by generate.mjs: change the records in Hyperspace.Client/Api, not this file.
+const text = `// Generated from ../../openrpc.json by generate.mjs. Do not edit: change the records in Hyperspace.Client/Api instead.
 
-/** What goes for one call. */
+/** Options for a single call. */
 export interface CallOptions {
-  /** Gives the call up. What the peer has begun by then, it may finish. */
+  /** Cancels the call. The peer may still finish work that has already started. */
   signal?: AbortSignal
 }
 
-/** The codes of errors, each with its number in JSON-RPC. */
+/** The error codes, mapped to their JSON-RPC numbers. */
 export const errorCodes = ${JSON.stringify(contract['x-errors'], null, 2)} as const
 
 /**
- * Every method, and how a call is repeated when its answer was lost: true, as it is; a name, with that parameter as its idempotency key; false, not
- * at all.
+ * The retry policy of each method after a lost response. true: retry unchanged. A string: retry with that parameter as the idempotency key.
+ * false: never retry.
  */
 export const methods = {
-${repeats.join('')}} as const
+${retryPolicies.join('')}} as const
 
-/** The name of a method. */
+/** The name of an API method. */
 export type Method = keyof typeof methods
 
-/** The methods as the peer has them, by name. */
+/** The peer's API methods, grouped by namespace. */
 export interface Api {
 ${group(tree, '  ')}}
 
 ${requests.join('\n')}
 ${Object.entries(records)
-  .map(([name, schema]) => record(name, schema, taken.has(name)))
+  .map(([name, schema]) => record(name, schema, inputRecords.has(name)))
   .join('\n')}`
 
 if (process.argv.includes('--check')) {
   if (readFileSync(file, 'utf8') !== text) {
-    console.error('src/api.ts is not what sdk/openrpc.json gives: run node sdk/typescript/generate.mjs.')
+    console.error('src/api.ts is out of date with sdk/openrpc.json. Run: node sdk/typescript/generate.mjs')
     process.exit(1)
   }
 } else writeFileSync(file, text)

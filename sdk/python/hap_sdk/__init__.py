@@ -1,4 +1,4 @@
-"""Hyperspace for Python: HAPClient for asyncio, SyncHAPClient of the same shape without it."""
+"""The Python SDK for Hyperspace. Use HAPClient with asyncio, or SyncHAPClient for the same API with blocking calls."""
 
 from . import api
 from ._async.client import HAPClient

@@ -1,4 +1,4 @@
-"""HTTP as far as the API needs it: one call a connection. Does no I/O."""
+"""Minimal HTTP encoding and parsing for the API, with one call per connection. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from .errors import HAPError
 
 @dataclass(frozen=True)
 class Address:
-    """Where a peer's API is."""
+    """The host, port and token of a peer's API."""
 
     host: str
     port: int
@@ -21,35 +21,40 @@ class Address:
 
     @classmethod
     def of(cls, url: str, token: str) -> Address:
-        """url: As the peer's file api-url has it; http only, since the API is on loopback only."""
+        """Parse a URL in the format of the peer's api-url file. Only http is accepted, because the API listens only on loopback."""
         parts = urlsplit(url.strip())
         if parts.scheme != "http" or not parts.hostname:
-            raise HAPError("NO_PEER", f"'{url}' is not the address of a local API, as http://127.0.0.1:7420.")
+            raise HAPError("NO_PEER", f"Invalid API URL '{url}': expected a URL such as http://127.0.0.1:7420.")
         return cls(parts.hostname, parts.port or 80, token.strip())
 
     def __str__(self) -> str:
         return f"http://{self.host}:{self.port}"
 
 
-class NoAnswer(Exception):
-    """A call that the peer did not answer, or that something else did."""
+class NoResponse(Exception):
+    """Raised when a call gets no response, or a response from something other than the peer."""
 
     def __init__(
-        self, advice: str, *, code: Optional[str] = None, was_sent: bool = False, is_starting: bool = False, was_there: bool = False
+        self, advice: str, *, code: Optional[str] = None, was_sent: bool = False, is_starting: bool = False, was_running: bool = False
     ) -> None:
-        """was_sent: The peer may have carried it out. is_starting: It takes calls soon. was_there: A peer left its address and is gone."""
+        """Create the error.
+
+        was_sent: Whether the peer may have executed the call.
+        is_starting: Whether the peer is starting and will accept calls soon.
+        was_running: Whether a peer wrote its address but is no longer reachable.
+        """
         super().__init__(advice)
         self.code = code or ("CONNECTION_LOST" if was_sent else "NO_PEER")
-        self.advice, self.was_sent, self.is_starting, self.was_there = advice, was_sent, is_starting, was_there
+        self.advice, self.was_sent, self.is_starting, self.was_running = advice, was_sent, is_starting, was_running
 
 
 def call(address: Address, body: bytes) -> bytes:
-    """A request with a call, whose answer comes in one piece."""
+    """Encode a request that expects a single JSON response."""
     return _request(address, body, "1.1", "application/json")
 
 
 def streamed_call(address: Address, body: bytes) -> bytes:
-    """A request with a call that is answered by lines of JSON. By HTTP/1.0 they come as they are, without chunks around them."""
+    """Encode a request that expects newline-delimited JSON. Uses HTTP/1.0 to avoid chunked encoding."""
     return _request(address, body, "1.0", "application/x-ndjson")
 
 
@@ -68,7 +73,7 @@ def _request(address: Address, body: bytes, version: str, accept: str) -> bytes:
 
 
 class _Received:
-    """What http.client takes for a socket."""
+    """An in-memory stand-in for a socket, for http.client to parse."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -77,27 +82,27 @@ class _Received:
         return io.BytesIO(self._data)
 
 
-def answer(data: bytes, has_body: bool = True) -> Tuple[HTTPResponse, bytes]:
-    """The answer out of all that came, and its body. Fails with NoAnswer when something of it is missing."""
+def parse_response(data: bytes, has_body: bool = True) -> Tuple[HTTPResponse, bytes]:
+    """Parse received bytes into a response and its body. Raises NoResponse if the response is incomplete."""
     response = HTTPResponse(_Received(data))  # type: ignore[arg-type]
     try:
         response.begin()
         return response, response.read() if has_body else b""
     except (HTTPException, OSError, ValueError) as error:
-        raise NoAnswer(f"The connection ended before the answer was there ({type(error).__name__}).", was_sent=True) from error
+        raise NoResponse(f"The connection closed before the response was complete ({type(error).__name__}).", was_sent=True) from error
 
 
 def check(address: Address, response: HTTPResponse, body: bytes) -> None:
-    """Fails unless the answer is that of a peer."""
+    """Raise an error unless the response has status 200."""
     if response.status == 200:
         return
     if response.status == 503:
-        raise NoAnswer(f"The peer at {address} is still starting; look into its log.", is_starting=True)
+        raise NoResponse(f"The peer at {address} is still starting. Check its log.", is_starting=True)
     if response.status == 401:
-        advice = f"The peer at {address} knows another token; give its data directory, or the token in its file api-token."
-        raise NoAnswer(advice, code="UNAUTHORIZED")
+        advice = f"The peer at {address} rejected the API token. Pass its data directory, or the token from its api-token file."
+        raise NoResponse(advice, code="UNAUTHORIZED")
     text = body.decode("utf-8", "replace").strip()[:500]
-    advice = f"{address} answered {response.status}: {text or response.reason}"
+    advice = f"{address} returned HTTP {response.status}: {text or response.reason}"
     if response.status == 404:
-        raise NoAnswer(f"{advice}. It is no peer's API.", code="REFUSED")
+        raise NoResponse(f"{advice}. This is not a Hyperspace API.", code="REFUSED")
     raise HAPError("REFUSED", advice)

@@ -1,4 +1,4 @@
-"""Where a peer is, and starting one."""
+"""Locates and starts the local peer."""
 
 from __future__ import annotations
 
@@ -9,44 +9,44 @@ from pathlib import Path
 from typing import Optional, Sequence, Union
 
 from .errors import HAPError
-from ._http import Address, NoAnswer
+from ._http import Address, NoResponse
 
 
 class DataDirectory:
-    """Tells where the API of the peer is that runs on a data directory; the peer may come, go and change its port."""
+    """Reads a peer's API address from its data directory. The peer may stop, restart or change its port at any time."""
 
     def __init__(self, path: Union[str, "os.PathLike[str]", None] = None) -> None:
         self.path = Path(path or os.environ.get("HYPERSPACE_DATA") or "~/.hyperspace").expanduser().absolute()
 
     def address(self) -> Address:
-        """Fails with NoAnswer when no peer runs."""
+        """Return the peer's current address. Raises NoResponse if no peer is running."""
         try:
             url, token = ((self.path / name).read_text("utf-8") for name in ("api-url", "api-token"))
         except FileNotFoundError:
-            advice = f"No peer runs on {self.path}. Start one with 'hyperspace start', or let this program do it: HAPClient(autostart=True)."
-            raise NoAnswer(advice) from None
+            advice = f"No peer is running in {self.path}. Run 'hyperspace start', or use HAPClient(autostart=True)."
+            raise NoResponse(advice) from None
         except OSError as error:
-            raise HAPError("NO_PEER", f"The files that tell where the peer is cannot be read: {error}.") from error
+            raise HAPError("NO_PEER", f"Cannot read the peer's api-url or api-token file: {error}.") from error
         if not url or not token:
-            raise NoAnswer(f"The peer on {self.path} is only just writing where it is.", is_starting=True)
+            raise NoResponse(f"The peer in {self.path} is starting and has not written its address yet.", is_starting=True)
         return Address.of(url, token)
 
 
 def working_folder() -> Optional[str]:
-    """The folder that this program works in; None where it holds all that a user has, or is gone."""
+    """Return the working directory, or None if it contains the home directory or no longer exists."""
     try:
         current = os.getcwd()
         return current if os.path.relpath(Path.home(), current).split(os.sep)[0] == os.pardir else None
-    except (OSError, ValueError, RuntimeError):  # Removed; on another drive than the home; no home.
+    except (OSError, ValueError, RuntimeError):  # The directory was deleted or is on another drive, or there is no home directory.
         return None
 
 
-# What "hyperspace start" ends with when another peer runs on the data directory.
-ANOTHER_RUNS = 3
+# The exit code of "hyperspace start" when another peer is using the data directory.
+ALREADY_RUNNING_EXIT_CODE = 3
 
 
-class PeerProgram:
-    """Starts a peer in a process of its own, which goes on after this one unless it is stopped."""
+class PeerProcess:
+    """Runs a peer as a separate process, which outlives this process unless it is stopped."""
 
     def __init__(self, data: DataDirectory, command: Sequence[str], options: Sequence[str]) -> None:
         self._data, self._command, self._options = data, command, options
@@ -56,32 +56,32 @@ class PeerProgram:
         self._lock = threading.Lock()
 
     def ensure(self) -> None:
-        """Starts the peer, unless it is starting; fails when it could not start."""
+        """Start the peer unless it is already starting. Raises HAPError if startup failed."""
         with self._lock:
             if self._process is None or (self._was_ready and not self.is_running()):
                 self._start()
             elif not self.is_running():
-                # Where another peer runs on the data directory, that one is starting, too.
-                if self._process.returncode != ANOTHER_RUNS:
-                    said = self._said()
+                # If another peer is using the data directory, wait for that peer to finish starting.
+                if self._process.returncode != ALREADY_RUNNING_EXIT_CODE:
+                    output = self._stderr_tail()
                     self._process = None
-                    raise HAPError("NO_PEER", f"'{' '.join(self._command)} start' ended: {said or 'it did not say why.'}")
+                    raise HAPError("NO_PEER", f"'{' '.join(self._command)} start' failed: {output or 'no error output.'}")
 
-    def note_ready(self) -> None:
-        """The peer answers; if it is gone later, it may be started again."""
+    def mark_ready(self) -> None:
+        """Record that the peer has responded, so that it is restarted if it exits later."""
         self._was_ready = True
 
     def is_running(self) -> bool:
-        """Whether a process that was started here runs."""
+        """Return whether the process started by this object is running."""
         return self._process is not None and self._process.poll() is None
 
     def stop(self) -> None:
-        """Tells it to end in good order."""
+        """Ask the peer to shut down gracefully."""
         if self._process is not None:
             self._process.terminate()
 
     def kill(self) -> None:
-        """Ends it at once."""
+        """Kill the peer immediately."""
         if self._process is not None:
             self._process.kill()
             self._process.wait()
@@ -106,12 +106,12 @@ class PeerProgram:
             except OSError as error:
                 raise HAPError(
                     "NO_PEER",
-                    f"No peer runs on {self._data.path}, and '{self._command[0]}' cannot be started ({error.strerror}). Install Hyperspace so that "
-                    "'hyperspace' is on the PATH, or name the command: HAPClient(autostart=True, command='/path/to/hyperspace').",
+                    f"No peer is running in {self._data.path}, and '{self._command[0]}' cannot be started ({error.strerror}). "
+                    "Add 'hyperspace' to the PATH, or pass its path: HAPClient(autostart=True, command='/path/to/hyperspace').",
                 ) from error
 
-    def _said(self) -> str:
-        """The end of what the process said on its standard error."""
+    def _stderr_tail(self) -> str:
+        """Return the last 1000 characters of the process's standard error."""
         with self._log.open("rb") as log:
             log.seek(self._log_start)
             return log.read().decode("utf-8", "replace").strip()[-1000:]

@@ -1,4 +1,4 @@
-"""JSON-RPC 2.0. Does no I/O."""
+"""JSON-RPC 2.0 encoding and parsing. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -9,57 +9,57 @@ from decimal import Decimal
 from typing import Any, Dict, Mapping, Optional, Tuple, Union
 
 from .errors import HAPError
-from ._http import NoAnswer
+from ._http import NoResponse
 
-# Protocol faults, which have no code in data.
-_FAULTS = {-32700: "REFUSED", -32600: "REFUSED", -32601: "METHOD_NOT_FOUND"}
+# JSON-RPC protocol errors, which carry no code in their data.
+_PROTOCOL_ERRORS = {-32700: "REFUSED", -32600: "REFUSED", -32601: "METHOD_NOT_FOUND"}
 
 
 def new_id() -> str:
-    """A fresh id of a request, or an idempotency key."""
+    """Return a new request ID or idempotency key."""
     return uuid.uuid4().hex
 
 
 def request(method: str, params: Mapping[str, Any]) -> Tuple[str, bytes]:
-    """A request's id and its JSON."""
+    """Encode a request and return its ID and JSON body."""
     request_id = new_id()
     call = {"jsonrpc": "2.0", "id": request_id, "method": method, "params": params}
-    return request_id, json.dumps(call, allow_nan=False, default=_plain).encode()
+    return request_id, json.dumps(call, allow_nan=False, default=_to_json).encode()
 
 
-def result(answer: Union[str, bytes]) -> Any:
-    """What a request came to; fails with the peer's HAPError."""
+def result(response: Union[str, bytes]) -> Any:
+    """Parse a response and return its result. Raises HAPError for an error response."""
     try:
-        return result_of(json.loads(answer))
+        return result_of(json.loads(response))
     except ValueError as error:
-        raise NoAnswer("What came is no whole answer.", was_sent=True) from error
+        raise NoResponse("The response is incomplete or is not valid JSON.", was_sent=True) from error
 
 
-def result_of(answer: Mapping[str, Any]) -> Any:
-    """The same of an answer that is parsed."""
-    error = answer.get("error")
+def result_of(response: Mapping[str, Any]) -> Any:
+    """Return the result of a parsed response. Raises HAPError for an error response."""
+    error = response.get("error")
     if error is None:
-        return answer.get("result")
+        return response.get("result")
     data: Dict[str, Any] = error.get("data") or {}
     number: int = error["code"]
-    raise HAPError(data.get("code") or _FAULTS.get(number, "INTERNAL"), error["message"], number=number, data=data)
+    raise HAPError(data.get("code") or _PROTOCOL_ERRORS.get(number, "INTERNAL"), error["message"], number=number, data=data)
 
 
-def failure(error: Union[NoAnswer, HAPError], method: str, request_id: str, key: Optional[str]) -> HAPError:
-    """The error with what is known of its call."""
+def failure(error: Union[NoResponse, HAPError], method: str, request_id: str, key: Optional[str]) -> HAPError:
+    """Return a HAPError that includes the call's method, request ID and idempotency key."""
     if isinstance(error, HAPError):
         return HAPError(error.code, error.advice, method=method, request_id=request_id, idempotency_key=key, number=error.number, data=error.data)
     advice = error.advice
     if error.was_sent:
-        repeat = "repeat it with the idempotency_key of this error" if key else "look whether it was carried out before you repeat it"
-        advice += f" The peer may have carried out the call; {repeat}."
+        remedy = "Retry with this error's idempotency_key" if key else "Check its outcome before you retry"
+        advice += f" The call may have been executed. {remedy}."
     return HAPError(error.code, advice, method=method, request_id=request_id, idempotency_key=key)
 
 
-def _plain(value: Any) -> str:
-    """JSON for what Python has besides: exact amounts and bytes."""
+def _to_json(value: Any) -> str:
+    """Serialize the types that json does not support: Decimal as a string and bytes as base64."""
     if isinstance(value, Decimal):
         return format(value, "f")
     if isinstance(value, (bytes, bytearray)):
         return base64.b64encode(value).decode()
-    raise TypeError(f"A {type(value).__name__} is no JSON; give a dict, list, str, number, bool or None.")
+    raise TypeError(f"Type {type(value).__name__} is not JSON serializable. Pass a dict, list, str, number, bool or None.")

@@ -1,4 +1,4 @@
-"""What a call fails with."""
+"""The SDK's exception type."""
 
 from __future__ import annotations
 
@@ -8,26 +8,30 @@ from .records import read
 
 
 class HAPError(Exception):
-    """A call that was refused or got no answer.
+    """Raised when a call is rejected or gets no response.
 
-    Codes of the peer are listed in docs/api.md. Those of the client are NO_PEER (none runs there), CONNECTION_LOST (whether the peer did what it
-    was asked is not known), UNAUTHORIZED (the token is not the peer's) and REFUSED (what answered is no peer, or took the call for none).
+    The peer's error codes are listed in docs/api.md. The client adds these codes:
+
+    - NO_PEER: no peer is running.
+    - CONNECTION_LOST: the outcome of the call is unknown.
+    - UNAUTHORIZED: the API token is invalid.
+    - REFUSED: the server is not a peer, or the request was not a valid call.
     """
 
     code: str
-    """Stable; branch on it."""
+    """A stable error code, suitable for branching on."""
     advice: str
-    """What is wrong and what to do, in a sentence."""
+    """A description of the failure and its remedy."""
     method: Optional[str]
-    """The API's method."""
+    """The API method that was called."""
     number: Optional[int]
-    """JSON-RPC's number of the code; None when it is the client's own."""
+    """The JSON-RPC error number, or None if the client raised the error."""
     request_id: Optional[str]
-    """The id that the request had."""
+    """The JSON-RPC request ID."""
     idempotency_key: Optional[str]
-    """Given back with the same call, it is carried out and paid once, whatever became of this one."""
+    """The call's idempotency key. Retries with the same key are executed and paid at most once."""
     data: Any
-    """A Record of what the peer says besides, as the price of PRICE_CHANGED."""
+    """A Record with additional details from the peer, such as the new price for PRICE_CHANGED."""
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""JSON objects of the API whose members can also be read as attributes."""
+"""API objects whose fields are also accessible as attributes."""
 
 from __future__ import annotations
 
@@ -7,23 +7,23 @@ from typing import TYPE_CHECKING, Any, ClassVar, Dict, List, Mapping, Optional, 
 
 
 def to_snake(name: str) -> str:
-    """The API's ``toolId`` as Python has it: ``tool_id``."""
+    """Convert an API name such as ``toolId`` to ``tool_id``."""
     return re.sub(r"([a-z])([A-Z])|([A-Z])(?=[A-Z][a-z])", r"\1\3_\2", name).lower()
 
 
 def to_camel(name: str) -> str:
-    """Python's ``tool_id`` as the API has it: ``toolId``. An underscore at the end, as in ``from_``, says nothing."""
+    """Convert a Python name such as ``tool_id`` to ``toolId``. A trailing underscore, as in ``from_``, is ignored."""
     return re.sub(r"_([a-z0-9])", lambda match: match[1].upper(), name.rstrip("_"))
 
 
 class Record(Dict[str, Any]):
-    """A JSON object: a dict with the API's own names, whose members are attributes in snake_case, too."""
+    """A JSON object as a dict with the API's field names. Each field is also a snake_case attribute."""
 
-    # What the members are that are records, and what all others are.
+    # The record types of specific fields, and the record type of all other fields.
     _records: ClassVar[Mapping[str, Type[Record]]] = {}
     _others: ClassVar[Optional[Type[Record]]] = None
 
-    # Hidden from type checkers: they know the members by name and find misspelled ones.
+    # Hidden from type checkers, so that they report misspelled field names.
     if not TYPE_CHECKING:
 
         def __getattr__(self, name: str) -> Any:
@@ -31,9 +31,9 @@ class Record(Dict[str, Any]):
                 if key in self and not name.startswith("__"):
                     return self[key]
             if any(name in getattr(kind, "__annotations__", {}) for kind in type(self).__mro__):
-                return None  # The peer leaves out what it has not.
+                return None  # The peer omits fields that have no value.
             known = ", ".join(sorted({to_snake(key) for key in self}))
-            raise AttributeError(f"{type(self).__name__} has no '{name}'; it has {known or 'nothing'}.")
+            raise AttributeError(f"{type(self).__name__} has no attribute '{name}'. Available fields: {known or 'none'}.")
 
         def __setattr__(self, name: str, value: Any) -> None:
             if name.startswith("_"):
@@ -43,12 +43,12 @@ class Record(Dict[str, Any]):
 
 
 def each(kind: Type[Record]) -> Type[Record]:
-    """An object with free names, whose every value is a record of a kind."""
+    """Return the type of an object with arbitrary keys whose values are records of type ``kind``."""
     return type(f"{kind.__name__}ByName", (Record,), {"_others": kind})
 
 
 def read(value: Any, kind: Type[Record] = Record) -> Any:
-    """Parsed JSON with records in place of its dicts; the outermost ones are of a kind."""
+    """Convert the dicts in parsed JSON to records. The outermost records have type ``kind``."""
     if isinstance(value, list):
         return [read(item, kind) for item in cast(List[Any], value)]
     if isinstance(value, dict):

@@ -1,4 +1,4 @@
-"""Runs the same test with both clients."""
+"""Base classes that run the same tests with the async and sync clients."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .fake_peer import FakePeer
 
 
 class WithAsyncClient(unittest.TestCase):
-    """A fake peer and a client of it; wait_for gives what a call came to."""
+    """Provides a fake peer and a client. wait_for returns a call's result."""
 
     def setUp(self) -> None:
         self.loop = asyncio.new_event_loop()

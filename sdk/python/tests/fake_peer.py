@@ -1,4 +1,4 @@
-"""A peer's API as far as a test needs it, on a real port: it answers as it is told, also badly."""
+"""A fake peer API on a real port, with scripted responses and failures."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ TOKEN = "secret"
 
 
 class FakePeer:
-    """Has a data directory, and an answer for each method: a result, or a function of the call and its handler."""
+    """A fake peer with a data directory. Each method maps to a result, or to a function of the call and its HTTP handler."""
 
     def __init__(self, directory: Optional[Path] = None) -> None:
         self._temporary = None if directory else tempfile.TemporaryDirectory(prefix="hap-sdk-")
         self.directory = directory or Path(self._temporary.name if self._temporary else "")
-        self.answers: Dict[str, Any] = {}
+        self.responses: Dict[str, Any] = {}
         self.calls: List[Dict[str, Any]] = []
         self.start()
 
@@ -37,7 +37,7 @@ class FakePeer:
         self._thread.start()
 
     def stop(self) -> None:
-        """As after kill -9: the files stay."""
+        """Stop the server but leave its files, as kill -9 would."""
         self._server.shutdown()
         self._thread.join()
         self._server.server_close()
@@ -47,16 +47,16 @@ class FakePeer:
         if self._temporary:
             self._temporary.cleanup()
 
-    def answer(self, call: Dict[str, Any], handler: _Handler) -> None:
+    def respond(self, call: Dict[str, Any], handler: _Handler) -> None:
         self.calls.append(call)
-        known = self.answers[call["method"]]
+        known = self.responses[call["method"]]
         if callable(known):
             known(call, handler)
         else:
             handler.reply(call, result=known)
 
     def params(self, method: str) -> List[Dict[str, Any]]:
-        """What the calls of a method had."""
+        """Return the parameters of each recorded call of a method."""
         return [call["params"] for call in self.calls if call["method"] == method]
 
 
@@ -69,7 +69,7 @@ class _Handler(BaseHTTPRequestHandler):
         if self.headers["Authorization"] != f"Bearer {TOKEN}":
             self.send(401, b"")
         else:
-            self.owner.answer(json.loads(body), self)
+            self.owner.respond(json.loads(body), self)
 
     def reply(self, call: Dict[str, Any], **content: Any) -> None:
         self.send(200, json.dumps({"jsonrpc": "2.0", "id": call["id"], **content}).encode())
@@ -89,41 +89,41 @@ class _Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.close_connection = True
 
-    def say(self, message: Dict[str, Any]) -> None:
-        """A line of an answer that was begun."""
+    def send_line(self, message: Dict[str, Any]) -> None:
+        """Write one line of a streamed response."""
         self.wfile.write(json.dumps({"jsonrpc": "2.0", **message}).encode() + b"\n")
 
     def log_message(self, format: str, *args: Any) -> None:
         pass
 
 
-Answer = Callable[[Dict[str, Any], _Handler], None]
+Responder = Callable[[Dict[str, Any], _Handler], None]
 
 
-def in_turn(*answers: Answer) -> Answer:
-    """A different answer each time; the last one stays."""
-    left = list(answers)
-    return lambda call, handler: (left.pop(0) if len(left) > 1 else left[0])(call, handler)
+def in_sequence(*responses: Responder) -> Responder:
+    """Return each response in sequence, then repeat the last."""
+    remaining = list(responses)
+    return lambda call, handler: (remaining.pop(0) if len(remaining) > 1 else remaining[0])(call, handler)
 
 
-def result(value: Any) -> Answer:
+def result(value: Any) -> Responder:
     return lambda call, handler: handler.reply(call, result=value)
 
 
-def error(number: int, message: str, **data: Any) -> Answer:
+def error(number: int, message: str, **data: Any) -> Responder:
     return lambda call, handler: handler.reply(call, error={"code": number, "message": message, "data": data})
 
 
-def status(code: int) -> Answer:
+def status(code: int) -> Responder:
     return lambda call, handler: handler.send(code, b'{"error":"no"}')
 
 
 def lost(call: Dict[str, Any], handler: _Handler) -> None:
-    """Takes the call and hangs up without an answer."""
+    """Accept the call and disconnect without a response."""
     handler.hang_up()
 
 
 def half(call: Dict[str, Any], handler: _Handler) -> None:
-    """Hangs up in the middle of the answer."""
+    """Disconnect in the middle of the response."""
     handler.send(200, b'{"jsonrpc":"2.0","result":{"ok":', length=1000)
     handler.hang_up()

@@ -1,4 +1,4 @@
-"""What becomes of a call when things go wrong."""
+"""Tests for calls, retries and error handling."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from typing import Any, Dict
 from hap_sdk import HAPError, Record
 
 from .clients import WithAsyncClient, WithSyncClient
-from .fake_peer import TOKEN, error, half, in_turn, lost, result, status
+from .fake_peer import TOKEN, error, half, in_sequence, lost, result, status
 
 SESSION = {"id": "ses_1", "status": "active", "budget": {"max": 5, "spent": 0}, "trace": []}
 CHANNEL = {"channelId": "0x1", "phase": "open", "accepted": 0}
@@ -29,8 +29,8 @@ class Calls(WithAsyncClient):
             self.wait_for(call())
         return raised.exception
 
-    def test_an_error_has_code_advice_request_id_and_data(self) -> None:
-        self.peer.answers["tool.invoke"] = error(-32031, "It costs more now.", code="PRICE_CHANGED", price=0.5)
+    def test_error_exposes_code_advice_request_id_and_data(self) -> None:
+        self.peer.responses["tool.invoke"] = error(-32031, "It costs more now.", code="PRICE_CHANGED", price=0.5)
         failed = self.fails(lambda: self.client.tool.invoke(tool_id="p/t", session_id="ses_1"))
         self.assertEqual(("PRICE_CHANGED", -32031, "It costs more now."), (failed.code, failed.number, failed.advice))
         self.assertEqual(0.5, failed.data.price)
@@ -39,52 +39,52 @@ class Calls(WithAsyncClient):
         self.assertIn(f"PRICE_CHANGED: It costs more now. (tool.invoke, request {failed.request_id})", str(failed))
         self.assertEqual(1, len(self.peer.calls))
 
-    def test_a_lost_answer_of_a_paid_call_is_asked_for_again_with_the_same_key(self) -> None:
-        self.peer.answers["tool.invoke"] = in_turn(lost, half, result({"ok": True, "score": 1}))
-        answer = self.wait_for(self.client.tool.invoke(tool_id="p/t", session_id="ses_1", params={"tool_id": None}))
-        self.assertEqual(1, answer.score)
+    def test_paid_call_is_retried_with_the_same_key_after_a_lost_response(self) -> None:
+        self.peer.responses["tool.invoke"] = in_sequence(lost, half, result({"ok": True, "score": 1}))
+        response = self.wait_for(self.client.tool.invoke(tool_id="p/t", session_id="ses_1", params={"tool_id": None}))
+        self.assertEqual(1, response.score)
         first, *others = self.peer.params("tool.invoke")
         self.assertEqual([first, first], others)
         self.assertEqual({"toolId": "p/t", "sessionId": "ses_1", "params": {"tool_id": None}}, {k: v for k, v in first.items() if k not in ("idempotencyKey", "folder")})
         self.assertGreater(len(first["idempotencyKey"]), 16)
 
-    def test_the_callers_own_key_is_kept(self) -> None:
-        self.peer.answers["tool.invoke"] = {"ok": True}
+    def test_explicit_idempotency_key_is_preserved(self) -> None:
+        self.peer.responses["tool.invoke"] = {"ok": True}
         self.wait_for(self.client.tool.invoke("p/t", "ses_1", idempotency_key="mine"))
         self.assertEqual("mine", self.peer.params("tool.invoke")[0]["idempotencyKey"])
 
-    def test_a_call_that_could_pay_twice_is_never_repeated(self) -> None:
+    def test_non_idempotent_payment_is_never_retried(self) -> None:
         for how in (lost, half):
             self.peer.calls.clear()
-            self.peer.answers["micropayments.channel.topUp"] = how
+            self.peer.responses["micropayments.channel.topUp"] = how
             failed = self.fails(lambda: self.client.micropayments.channel.top_up(channel_id="c", amount=5))
             self.assertEqual("CONNECTION_LOST", failed.code)
-            self.assertIn("look whether it was carried out before you repeat it", failed.advice)
+            self.assertIn("Check its outcome before you retry", failed.advice)
             self.assertEqual(1, len(self.peer.calls))
 
-    def test_a_call_that_is_given_up_for_its_timeout_names_its_key(self) -> None:
+    def test_timeout_error_includes_the_idempotency_key(self) -> None:
         done = Event()
         self.addCleanup(done.set)
-        self.peer.answers["tool.invoke"] = lambda call, handler: done.wait(30)
+        self.peer.responses["tool.invoke"] = lambda call, handler: done.wait(30)
         self.client = self.new_client(timeout=0.2)
         failed = self.fails(lambda: self.client.tool.invoke("p/t", "ses_1"))
         self.assertEqual("CONNECTION_LOST", failed.code)
         self.assertEqual([failed.idempotency_key], [params["idempotencyKey"] for params in self.peer.params("tool.invoke")])
 
-    def test_a_peer_that_starts_is_waited_for(self) -> None:
-        self.peer.answers["micropayments.channel.open"] = in_turn(status(503), status(503), result(CHANNEL))
+    def test_client_waits_for_a_starting_peer(self) -> None:
+        self.peer.responses["micropayments.channel.open"] = in_sequence(status(503), status(503), result(CHANNEL))
         self.assertEqual("0x1", self.wait_for(self.client.micropayments.channel.open("p", 5)).channel_id)
 
-    def test_a_peer_that_is_just_writing_its_address_is_waited_for(self) -> None:
-        self.peer.answers["node.info"] = {"peerId": "p"}
+    def test_client_waits_while_the_address_file_is_empty(self) -> None:
+        self.peer.responses["node.info"] = {"peerId": "p"}
         (self.peer.directory / "api-url").write_text("")
         writing = Timer(0.05, (self.peer.directory / "api-url").write_text, [self.peer.url])
         writing.start()
         self.assertEqual("p", self.wait_for(self.client.node.info()).peer_id)
         writing.join()
 
-    def test_a_peer_that_comes_back_at_another_address_is_found(self) -> None:
-        self.peer.answers["node.info"] = {"peerId": "p"}
+    def test_client_reconnects_to_a_peer_that_restarts_on_another_port(self) -> None:
+        self.peer.responses["node.info"] = {"peerId": "p"}
         self.wait_for(self.client.node.info())
         old = self.peer.url
         self.peer.stop()
@@ -92,7 +92,7 @@ class Calls(WithAsyncClient):
         self.assertNotEqual(old, self.peer.url)
         self.assertEqual("p", self.wait_for(self.client.node.info()).peer_id)
 
-    def test_without_a_peer_the_error_says_how_to_start_one(self) -> None:
+    def test_no_peer_error_explains_how_to_start_a_peer(self) -> None:
         with TemporaryDirectory() as empty:
             client = type(self.client)(empty)
             failed = self.fails(client.node.info)
@@ -100,28 +100,28 @@ class Calls(WithAsyncClient):
             self.assertIn(empty, failed.advice)
             self.assertIn("hyperspace start", failed.advice)
 
-    def test_a_peer_that_was_killed_is_told_apart(self) -> None:
+    def test_killed_peer_is_reported_as_unreachable(self) -> None:
         self.peer.stop()
         self.client = self.new_client(retries=1)
-        self.assertIn("does not answer", self.fails(self.client.node.info).advice)
+        self.assertIn("Cannot connect to the peer", self.fails(self.client.node.info).advice)
         self.peer.start()
 
-    def test_a_wrong_token_and_a_stranger_are_told(self) -> None:
+    def test_invalid_token_and_non_peer_server_are_reported(self) -> None:
         client = type(self.client)(url=self.peer.url, token="wrong")
         self.assertEqual("UNAUTHORIZED", self.fails(client.node.info).code)
         for refusal in (404, 413):
             self.peer.calls.clear()
-            self.peer.answers["node.info"] = status(refusal)
+            self.peer.responses["node.info"] = status(refusal)
             self.assertEqual("REFUSED", self.fails(self.client.node.info).code)
             self.assertEqual(1, len(self.peer.calls))
         with self.assertRaises(HAPError):
             type(self.client)(url="https://example.org", token="t")
 
-    def test_a_session_is_up_to_date_after_each_call_also_after_one_that_failed(self) -> None:
+    def test_session_is_refreshed_after_successful_and_failed_calls(self) -> None:
         steps = [{"index": 0, "name": "p/t"}, {"index": 1, "name": "p/t"}]
-        self.peer.answers["state.begin"] = SESSION
-        self.peer.answers["state.get"] = in_turn(result({**SESSION, "trace": steps[:1]}), result({**SESSION, "trace": steps}))
-        self.peer.answers["tool.invoke"] = in_turn(result({"ok": True}), error(-32009, "It is broken.", code="TOOL_FAILED"))
+        self.peer.responses["state.begin"] = SESSION
+        self.peer.responses["state.get"] = in_sequence(result({**SESSION, "trace": steps[:1]}), result({**SESSION, "trace": steps}))
+        self.peer.responses["tool.invoke"] = in_sequence(result({"ok": True}), error(-32009, "It is broken.", code="TOOL_FAILED"))
         session = self.wait_for(self.client.state.begin(budget={"max": 5.0}))
         self.assertEqual([], session.trace)
         self.wait_for(self.client.tool.invoke("p/t", session.id))
@@ -130,12 +130,12 @@ class Calls(WithAsyncClient):
         self.assertEqual(steps, session.trace)
         self.assertIs(session, self.wait_for(self.client.state.get(session.id)))
 
-    def test_a_session_grows_by_what_its_calls_answer_and_is_looked_at_when_a_step_is_missing(self) -> None:
+    def test_trace_is_built_from_responses_and_fetched_only_when_a_step_is_missing(self) -> None:
         steps = [{"index": index, "name": "p/t"} for index in range(3)]
-        answers = [result({"ok": True, "step": step, "budget": {"max": 5, "spent": step["index"] + 1}}) for step in steps]
-        self.peer.answers["state.begin"] = SESSION
-        self.peer.answers["state.get"] = {**SESSION, "budget": {"max": 5, "spent": 3}, "trace": steps}
-        self.peer.answers["tool.invoke"] = in_turn(answers[0], answers[2], answers[1])
+        responses = [result({"ok": True, "step": step, "budget": {"max": 5, "spent": step["index"] + 1}}) for step in steps]
+        self.peer.responses["state.begin"] = SESSION
+        self.peer.responses["state.get"] = {**SESSION, "budget": {"max": 5, "spent": 3}, "trace": steps}
+        self.peer.responses["tool.invoke"] = in_sequence(responses[0], responses[2], responses[1])
         session = self.wait_for(self.client.state.begin({"max": 5}))
         self.wait_for(self.client.tool.invoke("p/t", session.id))
         self.assertEqual((steps[:1], 1, []), (session.trace, session.budget.spent, self.peer.params("state.get")))
@@ -144,24 +144,24 @@ class Calls(WithAsyncClient):
         self.wait_for(self.client.tool.invoke("p/t", session.id))
         self.assertEqual((steps, 3, 1), (session.trace, session.budget.spent, len(self.peer.params("state.get"))))
 
-    def test_tools_of_the_peer_read_where_the_program_works_or_where_it_says(self) -> None:
-        self.peer.answers["tool.invoke"] = {"ok": True}
+    def test_invoke_sends_the_working_directory_unless_a_folder_or_url_is_specified(self) -> None:
+        self.peer.responses["tool.invoke"] = {"ok": True}
         self.wait_for(self.client.tool.invoke("p/t", "ses_1"))
         self.wait_for(self.client.tool.invoke("p/t", "ses_1", folder="/own"))
         self.wait_for(self.new_client(folder="/srv").tool.invoke("p/t", "ses_1"))
         self.wait_for(type(self.client)(url=self.peer.url, token=TOKEN).tool.invoke("p/t", "ses_1"))
         self.assertEqual([os.getcwd(), "/own", "/srv", None], [params.get("folder") for params in self.peer.params("tool.invoke")])
 
-    def test_a_result_is_not_lost_when_the_session_cannot_be_looked_at(self) -> None:
-        self.peer.answers.update({"state.begin": SESSION, "tool.invoke": {"ok": True}, "state.get": error(-32603, "No.", code="INTERNAL")})
+    def test_result_is_returned_when_the_session_refresh_fails(self) -> None:
+        self.peer.responses.update({"state.begin": SESSION, "tool.invoke": {"ok": True}, "state.get": error(-32603, "No.", code="INTERNAL")})
         session = self.wait_for(self.client.state.begin({"max": 5}))
         with self.assertLogs("hap_sdk", "WARNING"):
             self.assertTrue(self.wait_for(self.client.tool.invoke("p/t", session.id)).ok)
 
-    def test_what_was_answered_can_be_given_back(self) -> None:
+    def test_results_can_be_passed_back_as_parameters(self) -> None:
         hit = {"id": "p/t", "query": "words", "type": "tool", "score": 0.5}
         run = {"taskType": "t", "steps": [{"name": "x", "durationMs": 1}], "reward": 1}
-        self.peer.answers.update(
+        self.peer.responses.update(
             {"matrix.search": [hit], "matrix.feedback": {"outcomes": 1}, "selfImproving.preview": {"run": run}, "selfImproving.recordTrajectory": {}}
         )
         results = self.wait_for(self.client.matrix.search("words"))
@@ -171,11 +171,11 @@ class Calls(WithAsyncClient):
         self.wait_for(self.client.call("selfImproving.recordTrajectory", preview.run))
         self.assertEqual([run], self.peer.params("selfImproving.recordTrajectory"))
 
-    def test_a_channel_pays_and_closes(self) -> None:
-        self.peer.answers.update(
+    def test_channel_pays_and_closes(self) -> None:
+        self.peer.responses.update(
             {
                 "micropayments.channel.open": CHANNEL,
-                "micropayments.channel.pay": in_turn(lost, result({"outcome": "accepted", "cost": 0.003})),
+                "micropayments.channel.pay": in_sequence(lost, result({"outcome": "accepted", "cost": 0.003})),
                 "micropayments.channel.close": {**CHANNEL, "phase": "closed", "refunded": 4.997},
             }
         )
@@ -188,9 +188,9 @@ class Calls(WithAsyncClient):
         self.wait_for(channel.close())
         self.assertEqual(("closed", 4.997), (channel.phase, channel.refunded))
 
-    def test_a_paying_client_spends_within_one_session(self) -> None:
-        self.peer.answers.update({"state.begin": SESSION, "state.get": SESSION, "state.end": SESSION, "micropayments.fetch": {"status": 200}})
-        self.peer.answers["node.info"] = {"walletAddress": "0xAB"}
+    def test_paying_client_uses_one_session(self) -> None:
+        self.peer.responses.update({"state.begin": SESSION, "state.get": SESSION, "state.end": SESSION, "micropayments.fetch": {"status": 200}})
+        self.peer.responses["node.info"] = {"walletAddress": "0xAB"}
         self.assertIn("0xAB", self.fails(lambda: self.client.micropayments.Client(wallet="0xCD").fetch("https://example.org/")).advice)
         paying = self.client.micropayments.Client(wallet="0xab")
         for _ in range(2):
@@ -199,7 +199,7 @@ class Calls(WithAsyncClient):
         self.assertEqual([{"max": 1, "currency": "USDC"}], [params["budget"] for params in self.peer.params("state.begin")])
         self.assertEqual({("ses_1", 0.1)}, {(params["sessionId"], params["maxPrice"]) for params in self.peer.params("micropayments.fetch")})
 
-    def test_a_program_that_is_missing_or_fails_is_told(self) -> None:
+    def test_autostart_reports_a_missing_or_failing_executable(self) -> None:
         with TemporaryDirectory() as empty:
             client = type(self.client)(empty, autostart=True, command="no-such-program")
             failed = self.fails(client.node.info)
@@ -214,8 +214,8 @@ class Calls(WithAsyncClient):
             self.assertIn("The port is taken.", failed.advice)
             self.wait_for(client.close())
 
-    def test_a_peer_is_started_when_another_program_has_its_port(self) -> None:
-        self.peer.answers["node.info"] = status(404)
+    def test_autostart_runs_when_another_process_owns_the_port(self) -> None:
+        self.peer.responses["node.info"] = status(404)
         self.client = self.new_client(autostart=True, command="no-such-program")
         self.assertIn("no-such-program", self.fails(self.client.node.info).advice)
 
@@ -225,7 +225,7 @@ class SyncCalls(WithSyncClient, Calls):
 
 
 class Cancelling(WithAsyncClient):
-    def test_a_cancelled_call_closes_its_connection(self) -> None:
+    def test_cancelled_call_closes_its_connection(self) -> None:
         arrived, gone = Event(), Event()
 
         def wait(_: Dict[str, Any], handler: Any) -> None:
@@ -242,11 +242,11 @@ class Cancelling(WithAsyncClient):
                 await call
             self.assertTrue(await asyncio.get_running_loop().run_in_executor(None, gone.wait, 10))
 
-        self.peer.answers["tool.invoke"] = wait
+        self.peer.responses["tool.invoke"] = wait
         self.wait_for(cancel())
         self.assertEqual(1, len(self.peer.calls))
 
-    def test_calls_run_side_by_side(self) -> None:
+    def test_calls_run_concurrently(self) -> None:
         both = Event()
 
         def meet(call: Dict[str, Any], handler: Any) -> None:
@@ -257,18 +257,18 @@ class Cancelling(WithAsyncClient):
         async def call_twice() -> Any:
             return await asyncio.gather(self.client.node.info(), self.client.node.info())
 
-        self.peer.answers["node.info"] = meet
+        self.peer.responses["node.info"] = meet
         self.assertEqual([{"met": True}, {"met": True}], self.wait_for(call_twice()))
 
 
 class Records(WithAsyncClient):
-    def test_members_are_attributes_and_the_record_stays_a_dict(self) -> None:
-        self.peer.answers["reputation.explain"] = {"peerId": "p", "reasons": [{"for": 2, "text": "It served."}], "new": {"fieldName": 1}}
+    def test_record_is_a_dict_with_attribute_access(self) -> None:
+        self.peer.responses["reputation.explain"] = {"peerId": "p", "reasons": [{"for": 2, "text": "It served."}], "new": {"fieldName": 1}}
         known = self.wait_for(self.client.reputation.explain("p"))
         self.assertEqual(("p", 2, 1), (known.peer_id, known.reasons[0].for_, known.new.field_name))
         self.assertIsNone(known.quarantined)
-        self.assertEqual(self.peer.answers["reputation.explain"], json.loads(json.dumps(known)))
-        with self.assertRaisesRegex(AttributeError, "no 'peerid'; it has new, peer_id, reasons"):
+        self.assertEqual(self.peer.responses["reputation.explain"], json.loads(json.dumps(known)))
+        with self.assertRaisesRegex(AttributeError, "no attribute 'peerid'. Available fields: new, peer_id, reasons"):
             known.peerid
         for twin in (copy.deepcopy(known), pickle.loads(pickle.dumps(known))):
             self.assertEqual((known, type(known)), (twin, type(twin)))
@@ -276,7 +276,7 @@ class Records(WithAsyncClient):
         free.peer_id = "q"
         self.assertEqual({"peerId": "q"}, free)
 
-    def test_parameters_that_are_no_json_are_refused_before_they_are_sent(self) -> None:
+    def test_non_json_parameters_are_rejected_before_sending(self) -> None:
         for wrong, expected in ((float("nan"), ValueError), (object(), TypeError)):
             with self.assertRaises(expected):
                 self.wait_for(self.client.tool.invoke("p/t", "ses_1", params={"x": wrong}))

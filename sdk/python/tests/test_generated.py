@@ -1,4 +1,4 @@
-"""The generated files."""
+"""Checks that the generated files are up to date."""
 
 from __future__ import annotations
 
@@ -10,6 +10,6 @@ GENERATOR = Path(__file__).resolve().parent.parent / "generate.py"
 
 
 class Generated(unittest.TestCase):
-    def test_are_as_the_contract_and_the_async_client_say(self) -> None:
+    def test_generated_files_are_up_to_date(self) -> None:
         stale = runpy.run_path(str(GENERATOR))["stale"]()
         self.assertEqual([], stale, "run python3 sdk/python/generate.py")

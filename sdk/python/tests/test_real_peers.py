@@ -1,4 +1,4 @@
-"""The SDK against real peers, which it starts itself: HYPERSPACE_PROGRAM names the program."""
+"""Tests the SDK against real peers that it starts. Set HYPERSPACE_PROGRAM to the hyperspace executable."""
 
 from __future__ import annotations
 
@@ -32,43 +32,43 @@ REVIEW = {"type": "object", "properties": {"repo": {"type": "string"}, "pr": {"t
 
 
 class Tool(BaseHTTPRequestHandler):
-    """What the provider's tools do: reviews a pull request, or counts aloud."""
+    """Implements the provider's tools: a pull request review and a streaming counter."""
 
     def do_POST(self) -> None:
-        asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         self.send_response(200)
         if self.path == "/review":
             self.send_header("Content-Type", "application/json")
             self.end_headers()
-            self.wfile.write(json.dumps({"score": 0.75, "reviewed": f"{asked['repo']}#{asked['pr']}"}).encode())
+            self.wfile.write(json.dumps({"score": 0.75, "reviewed": f"{request['repo']}#{request['pr']}"}).encode())
         else:
             self.send_header("Content-Type", "text/event-stream")
             self.end_headers()
             try:
-                for number in range(asked["to"]):
+                for number in range(request["to"]):
                     self.wfile.write(f"data: {number}.\n\n".encode())
                 self.wfile.write(b"data: [DONE]\n\n")
             except OSError:
-                pass  # Nobody listens any more.
+                pass  # The client disconnected.
 
     def log_message(self, format: str, *args: Any) -> None:
         pass
 
 
-def eventually(look: Callable[[], T], what: str) -> T:
-    """What look gives once it gives something."""
+def eventually(probe: Callable[[], T], description: str) -> T:
+    """Poll probe until it returns a truthy value, and return that value."""
     until = time.monotonic() + 30
     while time.monotonic() < until:
-        seen = look()
+        seen = probe()
         if seen:
             return seen
         time.sleep(0.02)
-    raise AssertionError(f"After 30 s there is no {what}.")
+    raise AssertionError(f"Timed out after 30 s waiting for: {description}.")
 
 
-@unittest.skipUnless(PROGRAM, "HYPERSPACE_PROGRAM names no program to start peers with.")
+@unittest.skipUnless(PROGRAM, "HYPERSPACE_PROGRAM is not set.")
 class RealPeers(unittest.TestCase):
-    """A provider, and a peer that has joined through it."""
+    """Runs a provider and a second peer that bootstraps from it."""
 
     directory: TemporaryDirectory[str]
     provider: SyncHAPClient
@@ -100,7 +100,7 @@ class RealPeers(unittest.TestCase):
         return eventually(lambda: self.peer.tool.discover(query=query), query)[0]
 
     def run_sample(self, sample: str, peer: str = "peer") -> Dict[str, Any]:
-        """Runs a text as `python -m asyncio` does it, with a peer's data directory; gives its names."""
+        """Run source code as `python -m asyncio` would, against a peer's data directory, and return its globals."""
         code: CodeType = compile(sample, "sample", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
         self.assertTrue(code.co_flags & inspect.CO_COROUTINE)
         names: Dict[str, Any] = {}
@@ -112,25 +112,25 @@ class RealPeers(unittest.TestCase):
             asyncio.run(run())
         return names
 
-    def test_the_announcements_sample_runs_as_printed(self) -> None:
+    def test_announcement_sample_runs_unmodified(self) -> None:
         text = Path(__file__).with_name("announcement.txt").read_text("utf-8")
         self.find("code-review")
         self.provider.learning.follow("code-review")
         names = self.run_sample(text[text.index("from hap_sdk import") : text.index("# Install and join")])
         self.assertEqual(0.75, names["result"].score)
         self.assertEqual([0.002], [step.cost for step in names["session"].trace])
-        heard = eventually(lambda: self.provider.self_improving.query("code-review"), "trajectory at the other peer")
-        self.assertEqual((0.75, {"repo": "github.com/my/repo", "pr": 42}), (heard[0].reward, heard[0].steps[0].input))
+        received = eventually(lambda: self.provider.self_improving.query("code-review"), "trajectory at the other peer")
+        self.assertEqual((0.75, {"repo": "github.com/my/repo", "pr": 42}), (received[0].reward, received[0].steps[0].input))
 
-    def test_the_announcements_sample_runs_on_a_fresh_peer_that_is_alone(self) -> None:
+    def test_announcement_sample_runs_on_a_new_isolated_peer(self) -> None:
         text = Path(__file__).with_name("announcement.txt").read_text("utf-8")
         with self.start("fresh") as fresh:
             own = f"{fresh.node.info().peer_id}/code-review"
             names = self.run_sample(text[text.index("from hap_sdk import") : text.index("# Install and join")], "fresh")
-            # Its own tool was run. Whether a review came of it depends on github.com.
+            # Check only that the local tool ran. Its success depends on access to github.com.
             self.assertEqual([own], [step.name for step in names["session"].trace])
 
-    def test_the_samples_of_the_documentation_run(self) -> None:
+    def test_documentation_samples_run(self) -> None:
         self.find("code-review")
         folder = Path(__file__).resolve().parents[1]
         for page in (folder / "README.md", folder / "../../docs/sdk.md", folder / "../../README.md"):
@@ -138,7 +138,7 @@ class RealPeers(unittest.TestCase):
             with self.subTest(page.name), contextlib.redirect_stdout(io.StringIO()):
                 self.assertTrue(self.run_sample(sample)["hyperspace"].node)
 
-    def test_the_documentations_worker_does_tasks_until_it_is_cancelled(self) -> None:
+    def test_documentation_worker_serves_tasks_until_cancelled(self) -> None:
         page = Path(__file__).resolve().parents[3] / "docs" / "sdk.md"
         sample = next(text for text in page.read_text("utf-8").split("```python\n") if "recursive.serve" in text.split("```")[0]).split("```")[0]
         code: CodeType = compile(sample, "sample", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
@@ -159,7 +159,7 @@ class RealPeers(unittest.TestCase):
             done = asyncio.run(run())
         self.assertEqual((5, 0.001), (done.output, done.spent))
 
-    def test_the_other_calls_of_the_announcement_have_the_same_shape(self) -> None:
+    def test_remaining_announcement_calls_are_supported(self) -> None:
         peer, review = self.peer, self.find("code-review")
         session = peer.state.begin(agent_id="analyst-v3", budget={"max": 10.0}, context={"task": "Market research"})
         self.assertTrue(peer.guard.check(session_id=session.id, operation="inference.request", estimated_cost=0.003).allowed)
@@ -167,15 +167,15 @@ class RealPeers(unittest.TestCase):
         run = peer.self_improving.record_trajectory(
             task_type="market-analysis", input={"task": "t"}, steps=session.trace, output=result.structured, reward=0.92
         )
-        learnt = peer.learning.reflect(execution=run.trajectory_id, outcome="success", insights=["Chain-of-thought improves accuracy"])
-        self.assertIn("Chain-of-thought improves accuracy", [bullet.text for bullet in learnt.bullets])
+        learned = peer.learning.reflect(execution=run.trajectory_id, outcome="success", insights=["Chain-of-thought improves accuracy"])
+        self.assertIn("Chain-of-thought improves accuracy", [bullet.text for bullet in learned.bullets])
         results = eventually(lambda: peer.matrix.search("review a pull request"), "result")
         self.assertEqual("tool", results[0].type)
         up, down = (peer.matrix.feedback(results[0], vote) for vote in (+1, -1))
         self.assertEqual(up.outcomes + 1, down.outcomes)
         self.assertEqual(("ended", {"data": 1}), (peer.state.end(session.id, result={"data": 1}).status, session.result))
 
-    def test_tokens_stream_from_the_other_peer(self) -> None:
+    def test_tokens_stream_from_a_remote_peer(self) -> None:
         tool = self.find("count")
 
         async def run() -> List[str]:
@@ -190,7 +190,7 @@ class RealPeers(unittest.TestCase):
 
         self.assertEqual("".join(f"{number}." for number in range(100)), "".join(asyncio.run(run())))
 
-    def test_a_stream_that_is_left_early_costs_what_came(self) -> None:
+    def test_stream_closed_early_charges_only_for_delivered_tokens(self) -> None:
         tool = self.find("count")
         with self.peer.state.begin({"max": 500}) as session:
             with self.peer.tool.stream(tool.id, session.id, 400, params={"to": 300_000}) as stream:
@@ -198,7 +198,7 @@ class RealPeers(unittest.TestCase):
             ended = eventually(lambda: self.peer.state.get(session.id).trace, "end of the stream")
             self.assertLess(ended[0].cost, 300)
 
-    def test_tasks_of_the_other_peer_are_done_and_paid(self) -> None:
+    def test_worker_completes_remote_tasks_and_is_paid(self) -> None:
         def add(task: Task) -> Any:
             if not task.data:
                 raise ValueError(f"'{task.task}' has no numbers.")
@@ -214,7 +214,7 @@ class RealPeers(unittest.TestCase):
             self.assertEqual(("failed", 0), (failed.status, failed.spent))
             self.assertIn("'nothing' has no numbers.", failed.error or "")
 
-    def test_a_worker_serves_again_after_its_peer_was_killed_and_hears_when_a_task_is_called_off(self) -> None:
+    def test_worker_handles_cancellation_and_resumes_after_its_peer_is_killed(self) -> None:
         ended: List[str] = []
 
         async def shout(task: AsyncTask) -> str:
@@ -236,57 +236,57 @@ class RealPeers(unittest.TestCase):
                     waiting = self.peer.recursive.run("wait", task_type="shout", budget=0, wait=False)
                     await ask(None, eventually, lambda: self.peer.recursive.get(waiting.task_id).steps[0].progress == "Waiting.", "progress")
                     self.peer.recursive.cancel(waiting.task_id)
-                    await ask(None, eventually, lambda: ended, "end of what was called off")
+                    await ask(None, eventually, lambda: ended, "task cancellation")
                     assert client._program is not None
                     client._program.kill()
                     again = lambda: self.peer.recursive.run("hello", task_type="shout", budget=0, share=False).output == "HELLO"  # noqa: E731
-                    await ask(None, eventually, again, "answer after the crash")
+                    await ask(None, eventually, again, "result after the crash")
 
         asyncio.run(run())
 
-    def test_a_channel_pays_the_other_peer(self) -> None:
+    def test_channel_pays_a_remote_peer(self) -> None:
         payee = self.provider.node.info().peer_id
         with self.peer.micropayments.channel.open(payee=payee, budget=5.0, currency="USDC") as channel:
             for memo in ("42 tokens generated", "42 more tokens"):
                 self.assertEqual("accepted", channel.pay(0.003, memo).outcome)
         self.assertEqual(("closed", 0.006, 4.994), (channel.phase, channel.settled, channel.refunded))
 
-    def test_a_message_on_a_topic_is_heard(self) -> None:
+    def test_subscriber_receives_a_published_message(self) -> None:
         with self.provider.gossip.subscribe("sdk-test") as messages:
 
-            def say() -> None:
+            def publish() -> None:
                 for _ in range(100):
                     self.peer.gossip.publish("sdk-test", b"hello")
                     time.sleep(0.05)
-                    if heard:
+                    if received:
                         break
 
-            heard: List[api.GossipMessage] = []
-            saying = Thread(target=say)
-            saying.start()
-            heard.append(next(messages))
-            saying.join()
-        self.assertEqual(("sdk-test", "aGVsbG8="), (heard[0].topic, heard[0].data))
-        self.assertEqual(self.peer.node.info().peer_id, heard[0].from_)
+            received: List[api.GossipMessage] = []
+            publisher = Thread(target=publish)
+            publisher.start()
+            received.append(next(messages))
+            publisher.join()
+        self.assertEqual(("sdk-test", "aGVsbG8="), (received[0].topic, received[0].data))
+        self.assertEqual(self.peer.node.info().peer_id, received[0].from_)
 
-    def test_a_note_is_kept_found_and_forgotten(self) -> None:
+    def test_note_is_stored_recalled_and_forgotten(self) -> None:
         stored = self.peer.memory.store(session_id="ses_1", content="Market analysis: bullish trend")
         self.assertGreaterEqual(stored.copies, 1)
         found = self.peer.memory.recall(query="the trend of the markets")
         self.assertEqual((stored.id, "Market analysis: bullish trend"), (found[0].id, found[0].content))
         self.assertEqual(1, self.peer.memory.forget(id=stored.id).forgotten)
 
-    def test_an_a2a_agent_is_announced(self) -> None:
+    def test_a2a_agent_is_announced(self) -> None:
         announced = self.peer.bridge.announce_a2a_agent(agent_card={"name": "researcher", "skills": []})
         self.assertIn("supportedInterfaces", announced.note or "")
         self.assertEqual({"name": "researcher", "skills": []}, self.peer.bridge.agent_card(tool_id=announced.tool_id).card)
 
-    def test_a_session_that_owes_nothing_has_nothing_to_settle(self) -> None:
+    def test_settling_a_session_without_debt_fails(self) -> None:
         session = self.peer.state.begin(budget={"max": 1})
         with self.assertRaisesRegex(Exception, "NOT_FOUND: .* has left no server unpaid"):
             self.peer.bridge.settle_mpp(session_id=session.id, amount=0.05, currency="USD")
 
-    def test_two_programs_that_start_a_peer_at_once_share_it_and_it_comes_back_after_a_crash(self) -> None:
+    def test_concurrent_autostarts_share_one_peer_and_restart_it_after_a_crash(self) -> None:
         async def run() -> None:
             async with contextlib.AsyncExitStack() as closing:
                 clients = [HAPClient(Path(self.directory.name, "shared"), autostart=ANY_PORTS, command=PROGRAM) for _ in range(2)]

@@ -1,4 +1,4 @@
-"""Calls that are answered by lines."""
+"""Tests for streaming calls."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ TOKENS = {"streamId": None, "texts": ["Hyper", "space"], "total": 2, "cost": 0.0
 
 
 class Streams(WithAsyncClient):
-    def test_tokens_are_there_when_they_come_and_then_the_result(self) -> None:
+    def test_stream_yields_tokens_as_they_arrive_and_then_sets_the_result(self) -> None:
         was_read = Event()
 
         def serve(call: Dict[str, Any], handler: Any) -> None:
             self.assertEqual("application/x-ndjson", handler.headers["Accept"])
             handler.begin_lines()
-            handler.say({"method": "tool.tokens", "params": TOKENS})
+            handler.send_line({"method": "tool.tokens", "params": TOKENS})
             text = "!" if was_read.wait(10) else "late"
-            handler.say({"method": "tool.tokens", "params": {"texts": [text], "total": 3, "cost": 0.003}})
-            handler.say({"id": call["id"], "result": {"ok": True, "tokens": 3, "cost": 0.003}})
+            handler.send_line({"method": "tool.tokens", "params": {"texts": [text], "total": 3, "cost": 0.003}})
+            handler.send_line({"id": call["id"], "result": {"ok": True, "tokens": 3, "cost": 0.003}})
 
-        self.peer.answers["tool.stream"] = serve
+        self.peer.responses["tool.stream"] = serve
         stream = self.client.tool.stream("p/t", "ses_1", 0.01, params={"words": 3})
         self.assertEqual("Hyperspace", self.next_of(stream))
         was_read.set()
@@ -35,20 +35,20 @@ class Streams(WithAsyncClient):
         self.assertEqual([{"toolId": "p/t", "sessionId": "ses_1", "maxCost": 0.01, "params": {"words": 3}}], self.peer.params("tool.stream"))
         self.assertEqual([], self.rest_of(stream))
 
-    def test_a_stream_that_breaks_is_not_begun_again(self) -> None:
+    def test_failed_stream_is_not_retried(self) -> None:
         def refuse(call: Dict[str, Any], handler: Any) -> None:
             handler.begin_lines()
-            handler.say({"id": call["id"], "error": {"code": -32001, "message": "Too dear.", "data": {"code": "BUDGET_EXCEEDED"}}})
+            handler.send_line({"id": call["id"], "error": {"code": -32001, "message": "Too expensive.", "data": {"code": "BUDGET_EXCEEDED"}}})
 
-        def cut(call: Dict[str, Any], handler: Any) -> None:
+        def truncate(call: Dict[str, Any], handler: Any) -> None:
             handler.begin_lines()
-            handler.say({"method": "tool.tokens", "params": TOKENS})
+            handler.send_line({"method": "tool.tokens", "params": TOKENS})
             handler.wfile.write(b'{"jsonrpc":')
 
-        for answer, code in ((refuse, "BUDGET_EXCEEDED"), (cut, "CONNECTION_LOST"), (lost, "CONNECTION_LOST"), (status(404), "REFUSED")):
+        for response, code in ((refuse, "BUDGET_EXCEEDED"), (truncate, "CONNECTION_LOST"), (lost, "CONNECTION_LOST"), (status(404), "REFUSED")):
             with self.subTest(code):
                 self.peer.calls.clear()
-                self.peer.answers["tool.stream"] = answer
+                self.peer.responses["tool.stream"] = response
                 with self.assertRaises(HAPError) as failed:
                     self.rest_of(self.client.tool.stream("p/t", "ses_1", 0.01))
                 self.assertEqual((code, self.peer.calls[0]["id"]), (failed.exception.code, failed.exception.request_id))

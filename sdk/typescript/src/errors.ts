@@ -1,29 +1,32 @@
-/** A call that failed. Its message is a sentence that says what to do. */
+/** The error thrown when a call fails. */
 export class HyperspaceError extends Error {
   /**
-   * What went wrong, as a name that stays: one of `errorCodes`, or of this SDK NO_PEER (none runs there), CONNECTION_LOST (whether the peer did what
-   * it was asked is unknown), UNAUTHORIZED (the token is not the peer's) and REFUSED (the call was none).
+   * A stable error code: a key of `errorCodes`, or one of the SDK's own codes.
+   * - NO_PEER: no peer is running.
+   * - CONNECTION_LOST: the outcome of the call is unknown.
+   * - UNAUTHORIZED: the API token is invalid.
+   * - REFUSED: the request was not a valid call.
    */
   readonly code: string
-  /** What to do. */
+  /** A description of the failure and its remedy. */
   readonly advice: string
   /** The method that was called. */
   readonly method: string | undefined
-  /** Names the call: its id in JSON-RPC. */
+  /** The JSON-RPC request ID. */
   readonly requestId: string | undefined
-  /** What the call was sent with: the same call with the same key is carried out and paid once. */
+  /** The call's idempotency key. Retries with the same key are executed and paid at most once. */
   readonly idempotencyKey: string | undefined
-  /** What the peer says beside the code, as the price that was asked. */
+  /** Additional error details from the peer, such as the requested price. */
   readonly data: Readonly<Record<string, unknown>>
 
-  constructor(code: string, advice: string, more: Partial<Pick<HyperspaceError, 'method' | 'requestId' | 'idempotencyKey' | 'data'>> & ErrorOptions = {}) {
-    super(`${code}: ${advice}${more.requestId ? ` (${more.method}, request ${more.requestId})` : ''}`, more.cause === undefined ? {} : { cause: more.cause })
+  constructor(code: string, advice: string, details: Partial<Pick<HyperspaceError, 'method' | 'requestId' | 'idempotencyKey' | 'data'>> & ErrorOptions = {}) {
+    super(`${code}: ${advice}${details.requestId ? ` (${details.method}, request ${details.requestId})` : ''}`, details.cause === undefined ? {} : { cause: details.cause })
     this.name = 'HyperspaceError'
     this.code = code
     this.advice = advice
-    this.method = more.method
-    this.requestId = more.requestId
-    this.idempotencyKey = more.idempotencyKey
-    this.data = more.data ?? {}
+    this.method = details.method
+    this.requestId = details.requestId
+    this.idempotencyKey = details.idempotencyKey
+    this.data = details.data ?? {}
   }
 }

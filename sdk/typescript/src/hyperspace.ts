@@ -35,62 +35,62 @@ type Named<Path extends string, Node = Api> = Path extends `${infer Head}.${infe
     ? Node[Path]
     : never
 
-/** What a method takes. */
+/** The parameter type of an API method. */
 export type ParamsOf<M extends Method> = Named<M> extends (params: infer P, ...more: never[]) => unknown ? P : never
 
-/** What a method gives. */
-export type ResultOf<M extends Method> = Named<M> extends (...given: never[]) => Promise<infer R> ? R : never
+/** The result type of an API method. */
+export type ResultOf<M extends Method> = Named<M> extends (...args: never[]) => Promise<infer R> ? R : never
 
-/** Sessions: what an agent does within one budget. */
+/** Session methods. A session groups an agent's calls under one budget. */
 export interface StateApi extends Omit<Api['state'], 'begin' | 'end' | 'get'> {
-  /** Begins a session with a budget. Its trace and budget stay up to date, and `await using` ends it. */
+  /** Starts a session with a budget. The returned trace and budget stay up to date. `await using` ends the session. */
   begin(params: StateBeginParams, options?: CallOptions): Promise<LiveSession>
-  /** Ends a session; again is the same. */
+  /** Ends a session. This method is idempotent. */
   end(sessionId: string, more?: Omit<StateEndParams, 'sessionId'>, options?: CallOptions): Promise<LiveSession>
   end(params: StateEndParams, options?: CallOptions): Promise<LiveSession>
-  /** A session with its trace. */
+  /** Returns a session and its trace. */
   get(sessionId: string | { sessionId: string }, options?: CallOptions): Promise<LiveSession>
 }
 
-/** Tools of all peers. */
+/** Methods to discover, call and offer tools. */
 export interface ToolApi extends Omit<Api['tool'], 'discover' | 'stream'> {
-  /** Finds tools: local registry, then DHT, then gossip. */
+  /** Finds tools in the local registry, then the DHT, then gossip. */
   discover(params?: ToolDiscoverParams & { explain?: false | null }, options?: CallOptions): Promise<Tool[]>
-  /** The same, with the reason why there are none. */
+  /** Finds tools, and explains an empty result. */
   discover(params: ToolDiscoverParams & { explain: true }, options?: CallOptions): Promise<Discovery>
-  /** Runs a tool that streams, and pays by the token. Whoever stops reading stops paying. What it came to is its return value. */
+  /** Calls a streaming tool and pays per token. Payment stops when the caller stops reading. The generator returns the final result. */
   stream(params: ToolStreamParams, options?: CallOptions): AsyncGenerator<string, StreamResult>
 }
 
-/** Search over every capability that the peer knows. */
+/** Methods to search all capabilities known to the peer. */
 export interface MatrixApi extends Omit<Api['matrix'], 'search' | 'feedback'> {
-  /** Finds the tools, skills and agents that fit a task. */
+  /** Finds the tools, skills and agents that match a task. */
   search(query: string | MatrixSearchParams, more?: Omit<MatrixSearchParams, 'query'>, options?: CallOptions): Promise<Hit[]>
-  /** Votes on what a search found: 1, it was useful; -1, it was not. */
+  /** Rates a search result: 1 for useful, -1 for not useful. */
   feedback(result: JudgedResult | undefined, vote: 1 | -1, options?: CallOptions): Promise<Feedback>
   feedback(params: MatrixFeedbackParams): Promise<Feedback>
 }
 
-/** Messages of topics. */
+/** Methods to publish and subscribe to gossip topics. */
 export interface GossipApi extends Pick<Api['gossip'], 'publish'> {
-  /** The messages of a topic as they come, until the loop is left. */
+  /** Yields a topic's messages as they arrive. Exiting the loop unsubscribes. */
   subscribe(topic: string, options?: CallOptions): AsyncGenerator<GossipMessage, void>
 }
 
-/** Payments to other peers and over HTTP. */
+/** Methods to pay other peers and HTTP servers. */
 export interface MicropaymentsApi extends Omit<Api['micropayments'], 'channel'> {
-  /** Fetches over HTTP and pays when it is asked to. */
+  /** An HTTP client that pays when a server requires payment (402). */
   Client: new (options?: ClientOptions) => MicropaymentsClient
   channel: Omit<Api['micropayments']['channel'], 'open'> & {
-    /** Opens a channel to a payee. */
+    /** Opens a payment channel to a payee. */
     open(params: MicropaymentsChannelOpenParams, options?: CallOptions): Promise<PaymentChannel>
   }
 }
 
-// What is done in these leaves a step in the session's trace.
+// The methods that add a step to the session's trace.
 const traced = new Set<Method>(['tool.invoke', 'micropayments.fetch', 'bridge.settleMPP', 'micropayments.channel.pay', 'recursive.run'])
 
-/** A peer of the Hyperspace network, through its local API. */
+/** A client for a Hyperspace peer's local API. */
 export class Hyperspace implements AsyncDisposable {
   readonly bridge: Api['bridge']
   readonly gossip: GossipApi
@@ -111,7 +111,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly #sessions: Sessions
   readonly #serving = new Map<AbortController, Promise<void>>()
 
-  /** Connects with the first call. */
+  /** Creates a client. The connection is opened on the first call. */
   constructor(options: PeerOptions = {}) {
     this.#options = options
     this.#connection = new Connection(options)
@@ -142,17 +142,17 @@ export class Hyperspace implements AsyncDisposable {
     }
   }
 
-  /** Calls a method by its name. */
+  /** Calls an API method by name. */
   call<M extends Method>(method: M, params?: ParamsOf<M>, options?: CallOptions): Promise<ResultOf<M>> {
-    const given = method === 'tool.invoke' ? { folder: folderOf(this.#options), ...(params as object | undefined) } : params
-    const call = () => this.#connection.call(method, given as object | undefined, options) as Promise<ResultOf<M>>
+    const args = method === 'tool.invoke' ? { folder: folderOf(this.#options), ...(params as object | undefined) } : params
+    const call = () => this.#connection.call(method, args as object | undefined, options) as Promise<ResultOf<M>>
     return traced.has(method) ? this.#sessions.during((params as { sessionId: string }).sessionId, call) : call()
   }
 
-  /** Stops serving tasks, and ends idle connections, and the peer if this object started it. */
+  /** Stops serving tasks, closes idle connections, and stops the peer if this client started it. */
   async close(): Promise<void> {
     for (const stop of this.#serving.keys()) stop.abort()
-    // Why one ended is told to whoever called serve.
+    // Errors are reported to the caller of serve().
     await Promise.allSettled(this.#serving.values())
     await this.#connection.close()
   }
@@ -161,7 +161,7 @@ export class Hyperspace implements AsyncDisposable {
     return this.close()
   }
 
-  /** Every method at its place. */
+  /** Builds the nested namespace objects from the dotted method names. */
   #methods(): Api {
     const api: Record<string, unknown> = {}
     for (const method of Object.keys(methods) as Method[]) {
@@ -174,24 +174,24 @@ export class Hyperspace implements AsyncDisposable {
   }
 
   #state(): Pick<StateApi, 'begin' | 'end' | 'get'> {
-    const held = async (session: Promise<Session>) => this.#sessions.hold(await session)
+    const track = async (session: Promise<Session>) => this.#sessions.hold(await session)
     return {
-      begin: (params, options) => held(this.call('state.begin', params, options)),
+      begin: (params, options) => track(this.call('state.begin', params, options)),
       end: (session: string | StateEndParams, more?: object, options?: CallOptions) =>
         typeof session === 'string'
-          ? held(this.call('state.end', { sessionId: session, ...more }, options))
-          : held(this.call('state.end', session, more as CallOptions | undefined)),
-      get: (session, options) => held(this.call('state.get', typeof session === 'string' ? { sessionId: session } : session, options)),
+          ? track(this.call('state.end', { sessionId: session, ...more }, options))
+          : track(this.call('state.end', session, more as CallOptions | undefined)),
+      get: (session, options) => track(this.call('state.get', typeof session === 'string' ? { sessionId: session } : session, options)),
     }
   }
 
   #matrix(): Pick<MatrixApi, 'search' | 'feedback'> {
     return {
       search: (query, more, options) => this.call('matrix.search', typeof query === 'string' ? { query, ...more } : { ...query, ...more }, options),
-      feedback: async (...given: [(JudgedResult | MatrixFeedbackParams)?, (1 | -1)?, CallOptions?]) => {
-        const [result, vote, options] = given
-        if (given.length === 1) return this.call('matrix.feedback', result as MatrixFeedbackParams)
-        if (!result) throw new HyperspaceError('INVALID_PARAMS', 'There is no such result to vote on: the search found fewer.', { method: 'matrix.feedback' })
+      feedback: async (...args: [(JudgedResult | MatrixFeedbackParams)?, (1 | -1)?, CallOptions?]) => {
+        const [result, vote, options] = args
+        if (args.length === 1) return this.call('matrix.feedback', result as MatrixFeedbackParams)
+        if (!result) throw new HyperspaceError('INVALID_PARAMS', 'The result to rate is undefined. Check that the search returned enough results.', { method: 'matrix.feedback' })
         return this.call('matrix.feedback', { result: result as JudgedResult, vote: vote! }, options)
       },
     }
@@ -211,7 +211,7 @@ export class Hyperspace implements AsyncDisposable {
     } finally {
       await this.#sessions.during(params.sessionId, () => stream.return(undefined))
     }
-    if (!result.ok) throw new HyperspaceError('TOOL_FAILED', result.error ?? 'The stream broke off.', { method: 'tool.stream', data: { ...result } })
+    if (!result.ok) throw new HyperspaceError('TOOL_FAILED', result.error ?? 'The stream ended unexpectedly.', { method: 'tool.stream', data: { ...result } })
     return result
   }
 
@@ -219,12 +219,12 @@ export class Hyperspace implements AsyncDisposable {
     yield* this.#connection.stream('gossip.subscribe', { topic }, options) as AsyncGenerator<GossipMessage, void>
   }
 
-  async #serve(taskType: string, work: DoTask, { signal, ...terms }: ServeOptions = {}): Promise<void> {
+  async #serve(taskType: string, work: DoTask, { signal, ...serveOptions }: ServeOptions = {}): Promise<void> {
     const stop = new AbortController()
     const abort = () => stop.abort()
     if (signal?.aborted) return
     signal?.addEventListener('abort', abort, { once: true })
-    const serving = new Worker(this.#connection, work).serve({ taskType, ...terms }, stop.signal)
+    const serving = new Worker(this.#connection, work).serve({ taskType, ...serveOptions }, stop.signal)
     this.#serving.set(stop, serving)
     try {
       await serving

@@ -4,15 +4,15 @@ import type { Hyperspace } from './hyperspace.js'
 
 /** A payment channel to a peer. */
 export interface PaymentChannel extends Channel {
-  /** Pays the payee; taken and spent at once. */
+  /** Pays the payee. The amount is accepted and spent in one step. */
   pay(amount: number | string, memo?: string, more?: { requestId?: string; sessionId?: string }): Promise<ChannelPayment>
-  /** Adds to the deposit. */
+  /** Adds funds to the channel's deposit. */
   topUp(amount: number | string): Promise<this>
-  /** Settles what was spent; the remainder comes back. */
+  /** Closes the channel: settles the amount spent and refunds the remainder. */
   close(): Promise<this>
 }
 
-/** Gives a channel its methods. */
+/** Adds the pay, topUp and close methods to a channel record. */
 export function channelOf(hyperspace: Hyperspace, channel: Channel): PaymentChannel {
   const id = () => ({ channelId: live.channelId! })
   const live = Object.defineProperties(channel, {
@@ -23,24 +23,24 @@ export function channelOf(hyperspace: Hyperspace, channel: Channel): PaymentChan
   return live
 }
 
-/** How a client pays. */
+/** Options for a `MicropaymentsClient`. */
 export interface ClientOptions {
-  /** The address of the wallet that pays, or something with an `address`. Only the peer's own can: it is the one unless given. */
+  /** The paying wallet, as an address or an object with an `address`. Must be the peer's own wallet, which is the default. */
   wallet?: string | { address: string }
-  /** Most that one request may cost; 0.10 unless given. */
+  /** The maximum price of one request. Default: 0.10. */
   maxPrice?: number | string
-  /** Most that all requests together may cost; 1 unless given. Goes with a session of the client's own. */
+  /** The maximum total cost of all requests. Ignored if `sessionId` is set. Default: 1. */
   budget?: number | string
-  /** The currency of both; USDC unless given. */
+  /** The currency of `maxPrice` and `budget`. Default: USDC. */
   currency?: string
-  /** The session that pays; one of the client's own unless given. */
+  /** The session to charge. Default: a new session owned by the client. */
   sessionId?: string
 }
 
-/** A response, and what was paid for it. */
+/** An HTTP response with its payment details. */
 export type PaidResponse = Response & Pick<Fetched, 'payment' | 'receipt' | 'isCut' | 'idempotencyKey'>
 
-/** Fetches over HTTP, and pays when the server asks to be paid (402). */
+/** An HTTP client that pays when a server requires payment (402). */
 export class MicropaymentsClient implements AsyncDisposable {
   readonly #hyperspace: Hyperspace
   readonly #options: ClientOptions
@@ -51,7 +51,7 @@ export class MicropaymentsClient implements AsyncDisposable {
     this.#options = options
   }
 
-  /** As the global fetch, without redirects. With an idempotency key that an error had, the same payment is sent again and no other. */
+  /** Works like the global `fetch`, but does not follow redirects. To retry without paying twice, pass the error's `idempotencyKey`. */
   async fetch(input: string | URL | Request, init: RequestInit & { maxPrice?: number | string; idempotencyKey?: string } = {}): Promise<PaidResponse> {
     const request = new Request(input, init)
     const body = new TextDecoder('utf-8', { fatal: true }).decode(await request.arrayBuffer())
@@ -72,7 +72,7 @@ export class MicropaymentsClient implements AsyncDisposable {
     return responseOf(fetched)
   }
 
-  /** Ends the client's own session. */
+  /** Ends the session, if this client created it. */
   async close(): Promise<void> {
     if (this.#session && !this.#options.sessionId) await this.#hyperspace.call('state.end', { sessionId: await this.#session })
     this.#session = undefined
@@ -89,7 +89,7 @@ export class MicropaymentsClient implements AsyncDisposable {
       const address = typeof wallet === 'string' ? wallet : wallet.address
       if (address?.toLowerCase() !== walletAddress.toLowerCase()) {
         this.#session = undefined
-        throw new HyperspaceError('OPERATION_DENIED', `The peer pays with its own wallet, ${walletAddress}, and holds no other: leave 'wallet' out, or give that address.`)
+        throw new HyperspaceError('OPERATION_DENIED', `The peer can pay only from its own wallet, ${walletAddress}. Omit 'wallet', or pass that address.`)
       }
     }
     return sessionId ?? (await this.#hyperspace.state.begin({ agentId: 'micropayments.Client', budget: { max: budget, currency } })).id
@@ -97,7 +97,7 @@ export class MicropaymentsClient implements AsyncDisposable {
 }
 
 function responseOf({ status, headers, body, isBase64, payment, receipt, isCut, idempotencyKey }: Fetched): PaidResponse {
-  // These have no body, and Response insists on it.
+  // The Response constructor rejects a body for these status codes.
   const content = [204, 205, 304].includes(status) ? null : isBase64 ? Buffer.from(body, 'base64') : body
   return Object.assign(new Response(content, { status, headers }), { payment, receipt: receipt as FetchReceipt | null, isCut, idempotencyKey })
 }

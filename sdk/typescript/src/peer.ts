@@ -7,40 +7,43 @@ import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { HyperspaceError } from './errors.js'
 
-/** Which peer to use. */
+/** Options for locating or starting a peer. */
 export interface PeerOptions {
-  /** The peer's data directory; HYPERSPACE_DATA or ~/.hyperspace unless given. */
+  /** The peer's data directory. Default: HYPERSPACE_DATA, or ~/.hyperspace. */
   data?: string
-  /** Where the peer's API is; its data directory tells unless given. */
+  /** The URL of the peer's API. Default: read from the data directory. */
   url?: string
-  /** The API's token; the data directory has it unless given. */
+  /** The API token. Default: read from the data directory. */
   token?: string
-  /** The folder whose files the peer's own tools may read in calls that name none; the one that the program works in unless given, if that isn't the home directory or above. */
+  /**
+   * The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is the home directory or one
+   * of its ancestors, or `url` is set.
+   */
   folder?: string
-  /** Starts a peer when none runs: true, or options of `hyperspace start`, as `['--mdns']`. */
+  /** Whether to start a peer if none is running. Pass an array to add options to `hyperspace start`, such as `['--mdns']`. */
   autostart?: boolean | readonly string[]
-  /** The command that starts one, with its first arguments; `hyperspace` from the PATH unless given. */
+  /** The command that starts the peer, with any leading arguments. Default: `hyperspace` on the PATH. */
   command?: string | readonly string[]
 }
 
-/** Where an API is, and what opens it. */
+/** The URL and token of a peer's API. */
 export interface Endpoint {
   readonly url: string
   readonly token: string
 }
 
-const startPatience = 60_000
+const startTimeoutMs = 60_000
 
-/** The folder that the program works in; undefined where it holds all that a user has, or the peer is on another machine. */
+/** Returns the default folder for tool calls, or undefined if the working directory contains the home directory or the peer may be remote. */
 export function folderOf(options: PeerOptions): string | undefined {
   if (options.folder !== undefined || options.url) return options.folder
   return relative(process.cwd(), homedir()).split(sep)[0] === '..' ? process.cwd() : undefined
 }
 
-// What `hyperspace start` ends with when another peer runs on the data directory.
-const anotherRuns = 3
+// The exit code of `hyperspace start` when another peer is using the data directory.
+const alreadyRunningExitCode = 3
 
-/** The peer beside this program: finds it by its data directory, and starts it if it may. */
+/** Locates the local peer through its data directory, and starts it if `autostart` is set. */
 export class LocalPeer {
   readonly #options: PeerOptions
   readonly #data: string
@@ -54,19 +57,19 @@ export class LocalPeer {
     this.#isAlive = isAlive
   }
 
-  /** Where it is; looked up once, for all calls that ask meanwhile. */
+  /** Returns the peer's endpoint. The result is cached, and concurrent callers share one lookup. */
   find(): Promise<Endpoint> {
     const found = (this.#found ??= this.#find())
     found.catch(() => this.forget(found))
     return found
   }
 
-  /** Looks it up again next time: it may have started anew, elsewhere. */
+  /** Clears the cached endpoint, because the peer may have restarted on another port. */
   forget(found = this.#found): void {
     if (this.#found === found) this.#found = undefined
   }
 
-  /** Stops the peer if this object started it. */
+  /** Stops the peer if this client started it. */
   async close(): Promise<void> {
     const child = this.#child
     this.#child = undefined
@@ -84,8 +87,8 @@ export class LocalPeer {
       throw new HyperspaceError(
         'NO_PEER',
         this.#options.url
-          ? `There is no token for the peer at ${this.#options.url}: give 'token', or 'data' with its data directory.`
-          : `No peer runs on ${this.#data}. Start one with 'hyperspace start', or let this program do it: new Hyperspace({ autostart: true }).`,
+          ? `No API token for the peer at ${this.#options.url}. Pass 'token', or set 'data' to the peer's data directory.`
+          : `No peer is running in ${this.#data}. Run 'hyperspace start', or use new Hyperspace({ autostart: true }).`,
       )
     }
     return known && (await this.#isAlive(known)) ? known : this.#start()
@@ -102,7 +105,7 @@ export class LocalPeer {
       return (await readFile(join(this.#data, name), 'utf8')).trim()
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-      throw new HyperspaceError('NO_PEER', `${join(this.#data, name)}, which tells where the peer is, cannot be read: ${(error as Error).message}`, { cause: error })
+      throw new HyperspaceError('NO_PEER', `Cannot read the peer's connection file ${join(this.#data, name)}: ${(error as Error).message}`, { cause: error })
     }
   }
 
@@ -115,32 +118,32 @@ export class LocalPeer {
     const child = spawn(program, [...first, 'start', '--json', '--data', this.#data, ...options], { detached: true, stdio: ['ignore', 'pipe', log] })
     closeSync(log)
 
-    // The peer goes on when this program ends, unless close() stops it.
+    // The peer outlives this process unless close() stops it.
     child.unref()
     const exited = new Promise<number | null>(resolve => child.once('exit', resolve))
     const line = await this.#firstLine(child, program)
-    const said = line?.startsWith('{') ? (JSON.parse(line) as { event?: string; error?: { message: string } }) : undefined
-    if (said?.event === 'ready') this.#child = child
-    else if ((await exited) !== anotherRuns) {
-      throw new HyperspaceError('NO_PEER', `'${program} start' did not start a peer: ${said?.error?.message ?? `${join(this.#data, 'start.log')} says why.`}`)
+    const status = line?.startsWith('{') ? (JSON.parse(line) as { event?: string; error?: { message: string } }) : undefined
+    if (status?.event === 'ready') this.#child = child
+    else if ((await exited) !== alreadyRunningExitCode) {
+      throw new HyperspaceError('NO_PEER', `'${program} start' failed: ${status?.error?.message ?? `see ${join(this.#data, 'start.log')}.`}`)
     }
 
-    // Another program may have started one at the same moment: that one serves as well.
-    for (const end = Date.now() + startPatience; Date.now() < end; await delay(100)) {
+    // If another process started a peer concurrently, use that peer.
+    for (const end = Date.now() + startTimeoutMs; Date.now() < end; await delay(100)) {
       const endpoint = await this.#read()
       if (endpoint && (await this.#isAlive(endpoint))) return endpoint
     }
-    throw new HyperspaceError('NO_PEER', `The peer on ${this.#data} does not answer; ${join(this.#data, 'start.log')} may say why.`)
+    throw new HyperspaceError('NO_PEER', `Timed out waiting for the peer in ${this.#data} to respond. See ${join(this.#data, 'start.log')}.`)
   }
 
-  /** What it says when it is ready or gives up; undefined when it says nothing. */
+  /** Returns the first line of the child's output, which reports readiness or failure, or undefined if there is no output. */
   #firstLine(child: ChildProcess, program: string): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       child.once('error', error =>
         reject(
           new HyperspaceError(
             'NO_PEER',
-            `No peer runs on ${this.#data}, and '${program}' cannot be started (${error.message}). Install Hyperspace so that 'hyperspace' is on the PATH, or name the command: new Hyperspace({ autostart: true, command: '/path/to/hyperspace' }).`,
+            `No peer is running in ${this.#data}, and '${program}' cannot be started (${error.message}). Add 'hyperspace' to the PATH, or pass its path: new Hyperspace({ autostart: true, command: '/path/to/hyperspace' }).`,
             { cause: error },
           ),
         ),

@@ -1,63 +1,63 @@
 import type { Session, ToolResult } from './api.js'
-import { type Connection, isPeersCode } from './connection.js'
+import { type Connection, isPeerErrorCode } from './connection.js'
 import { HyperspaceError } from './errors.js'
 
-/** A session that is always as the peer has it: each call in it brings its budget and trace up to date. `await using` ends it. */
+/** A session whose budget and trace are updated after each call. `await using` ends the session. */
 export type LiveSession = Session & AsyncDisposable
 
-/** The sessions that this program holds, by id. */
+/** Tracks the session objects that the application still references, by ID. */
 export class Sessions {
   readonly #connection: Connection
-  readonly #held = new Map<string, WeakRef<LiveSession>>()
+  readonly #tracked = new Map<string, WeakRef<LiveSession>>()
 
   constructor(connection: Connection) {
     this.#connection = connection
   }
 
-  /** The program's object for a session, as it is now. */
+  /** Returns the tracked object for a session, updated with the given state. */
   hold(session: Session): LiveSession {
-    const held = this.#held.get(session.id)?.deref()
-    if (held) return Object.assign(held, session)
+    const tracked = this.#tracked.get(session.id)?.deref()
+    if (tracked) return Object.assign(tracked, session)
     const live = Object.defineProperty(session, Symbol.asyncDispose, {
       value: () => this.#connection.call('state.end', { sessionId: session.id }),
     }) as LiveSession
-    this.#held.set(session.id, new WeakRef(live))
+    this.#tracked.set(session.id, new WeakRef(live))
     return live
   }
 
-  /** Does something in a session, and then brings it up to date, also when it failed. */
+  /** Runs a call in a session, then updates the session, even if the call failed. */
   async during<T>(sessionId: string, work: () => Promise<T>): Promise<T> {
     try {
       const result = await work()
       if (!this.#add(sessionId, result as Partial<ToolResult> | undefined)) await this.#refresh(sessionId)
       return result
     } catch (error) {
-      if (error instanceof HyperspaceError && isPeersCode(error.code)) await this.#refresh(sessionId)
+      if (error instanceof HyperspaceError && isPeerErrorCode(error.code)) await this.#refresh(sessionId)
       throw error
     }
   }
 
-  /** Adds the step that an answer tells of; false when the peer must be asked what the session is like. */
+  /** Appends the step from a call's result to the trace. Returns false if the session must be fetched from the peer instead. */
   #add(sessionId: string, { step, budget }: Partial<ToolResult> = {}): boolean {
-    const held = this.#held.get(sessionId)?.deref()
-    // One that is missing before it belongs to a call whose answer comes later, or to another program.
-    if (!held || !step || !budget || step.index > held.trace.length) return false
-    if (step.index === held.trace.length) Object.assign(held, { trace: [...held.trace, step], budget })
+    const tracked = this.#tracked.get(sessionId)?.deref()
+    // A gap in the trace means that an earlier step belongs to a pending call or to another client.
+    if (!tracked || !step || !budget || step.index > tracked.trace.length) return false
+    if (step.index === tracked.trace.length) Object.assign(tracked, { trace: [...tracked.trace, step], budget })
     return true
   }
 
   async #refresh(sessionId: string): Promise<void> {
-    const held = this.#held.get(sessionId)?.deref()
-    if (!held) {
-      this.#held.delete(sessionId)
+    const tracked = this.#tracked.get(sessionId)?.deref()
+    if (!tracked) {
+      this.#tracked.delete(sessionId)
       return
     }
     try {
       const now = (await this.#connection.call('state.get', { sessionId })) as Session
-      // An answer that came meanwhile may know more; a trace only grows.
-      if (now.trace.length >= held.trace.length) Object.assign(held, now)
+      // A concurrent response may be more recent. A trace only grows, so keep the longer trace.
+      if (now.trace.length >= tracked.trace.length) Object.assign(tracked, now)
     } catch (error) {
-      // What the call itself gave, or why it failed, is not lost to that; the next call brings the session up to date.
+      // A failed refresh must not hide the call's own result or error. The next call updates the session.
       if (!(error instanceof HyperspaceError)) throw error
     }
   }

@@ -3,90 +3,93 @@ import type { Api, AssignedTask, CallOptions, CancelledTask, RecursiveServeParam
 import type { Connection } from './connection.js'
 import { HyperspaceError } from './errors.js'
 
-// A peer keeps a worker's tasks for a minute after the connection was lost.
-const returnPause = 1000
-const mostErrorCharacters = 2000
-const mostKeptAnswers = 32
+// The peer retains a worker's tasks for one minute after a disconnect.
+const reconnectDelayMs = 1000
+const maxErrorLength = 2000
+const maxUnsentResults = 32
 
-/** A task for this program. What it costs to run tools and further tasks in its `sessionId` is paid out of what this one brings in. */
+/** A task assigned to this worker. Tool calls and subtasks that use its `sessionId` are paid from the task's earnings. */
 export interface Task extends AssignedTask {
-  /** Aborted when nobody waits for the task any more, and when this program stops serving. */
+  /** Aborted when the task is cancelled or this worker stops serving. */
   readonly signal: AbortSignal
-  /** Tells the asker in a sentence how it goes. Never fails: a sentence that can't be told is left out. */
+  /** Sends a one-sentence progress update to the caller. Never fails: an update that cannot be delivered is dropped. */
   progress(sentence: string): Promise<void>
 }
 
-/** Does a task, and gives what came of it: a text, or data. What it throws is why it could not; the asker's money is given back then. */
+/**
+ * A task handler. Returns the task's output as a string or JSON data. If the handler throws, the task fails with that error and the caller is
+ * refunded.
+ */
 export type DoTask = (task: Task) => unknown
 
-/** On which terms tasks are done, and until when. */
+/** Options for `recursive.serve`, such as the price and an abort signal. */
 export type ServeOptions = Omit<RecursiveServeParams, 'taskType'> & CallOptions
 
-/** Tasks that others do, and that this program does for others. */
+/** Methods to delegate tasks and to serve tasks for other peers. */
 export interface RecursiveApi extends Omit<Api['recursive'], 'serve'> {
   /**
-   * Does tasks of a type for any peer, also after this one was started anew. Ends when `signal` is aborted or the Hyperspace object closed: tasks that are not
-   * done by then fail, and others may do them.
+   * Serves tasks of one type for any peer, and reconnects if the local peer restarts. Resolves when `signal` is aborted or the client is closed.
+   * Unfinished tasks then fail and can be reassigned to other workers.
    */
   serve(taskType: string, work: DoTask, options?: ServeOptions): Promise<void>
 }
 
-/** A task in work; its answer is kept until the peer has it. */
-interface Work {
+/** A running task. Its result is retained until the peer acknowledges it. */
+interface RunningTask {
   readonly taskId: string
   readonly stop: AbortController
-  answer?: { output: unknown } | { error: string }
-  /** Ends when it is done, and its answer was sent. */
+  result?: { output: unknown } | { error: string }
+  /** Resolves when the task has finished and its result was sent. */
   run?: Promise<void>
 }
 
 /** Serves one task type. */
 export class Worker {
   readonly #connection: Connection
-  readonly #do: DoTask
-  readonly #works = new Map<string, Work>()
+  readonly #handler: DoTask
+  readonly #running = new Map<string, RunningTask>()
 
   constructor(connection: Connection, work: DoTask) {
     this.#connection = connection
-    this.#do = work
+    this.#handler = work
   }
 
-  /** Does tasks until the signal is aborted. */
-  async serve(terms: RecursiveServeParams, signal: AbortSignal): Promise<void> {
+  /** Serves tasks until the signal is aborted. */
+  async serve(serveParams: RecursiveServeParams, signal: AbortSignal): Promise<void> {
     let hasServed = false
     try {
       while (!signal.aborted) {
         try {
-          for await (const { method, params } of this.#connection.messages('recursive.serve', terms, { signal })) {
-            if (method === 'recursive.task') this.#take(params as AssignedTask)
+          for await (const { method, params } of this.#connection.messages('recursive.serve', serveParams, { signal })) {
+            if (method === 'recursive.task') this.#accept(params as AssignedTask)
             else if (method === 'recursive.cancelled') this.#drop((params as CancelledTask).taskId)
             else hasServed = true
           }
         } catch (error) {
-          if (!hasServed || !isAway(error)) throw error
+          if (!hasServed || !isUnavailable(error)) throw error
         }
-        await delay(returnPause, undefined, { signal })
+        await delay(reconnectDelayMs, undefined, { signal })
       }
     } catch (error) {
       if (!signal.aborted) throw error
     } finally {
-      await Promise.all([...this.#works.values()].map(work => (work.answer ? work.run : this.#stop(work))))
+      await Promise.all([...this.#running.values()].map(work => (work.result ? work.run : this.#stop(work))))
     }
   }
 
-  #take(assigned: AssignedTask): void {
-    // The peer gives it again after a lost connection.
-    const known = this.#works.get(assigned.taskId)
+  #accept(assigned: AssignedTask): void {
+    // The peer redelivers tasks after a reconnect.
+    const known = this.#running.get(assigned.taskId)
     if (known) {
-      if (known.answer) known.run = this.#send(known)
+      if (known.result) known.run = this.#send(known)
       return
     }
-    const work: Work = { taskId: assigned.taskId, stop: new AbortController() }
-    this.#works.set(work.taskId, work)
+    const work: RunningTask = { taskId: assigned.taskId, stop: new AbortController() }
+    this.#running.set(work.taskId, work)
     work.run = this.#run(assigned, work)
   }
 
-  async #run(assigned: AssignedTask, work: Work): Promise<void> {
+  async #run(assigned: AssignedTask, work: RunningTask): Promise<void> {
     const { taskId, stop } = work
     const progress = async (sentence: string) => {
       try {
@@ -95,55 +98,55 @@ export class Worker {
         if (!(error instanceof HyperspaceError) && !stop.signal.aborted) throw error
       }
     }
-    let answer: Work['answer']
+    let result: RunningTask['result']
     try {
-      answer = { output: (await this.#do({ ...assigned, signal: stop.signal, progress })) ?? '' }
+      result = { output: (await this.#handler({ ...assigned, signal: stop.signal, progress })) ?? '' }
     } catch (error) {
-      answer = failureOf(error)
+      result = failureOf(error)
     }
     if (stop.signal.aborted) return
-    work.answer = answer
+    work.result = result
     await this.#send(work)
   }
 
-  /** Hands the answer over; where the peer can't take it now, it gets it when it gives the task again. */
-  async #send(work: Work, isRepeated = false): Promise<void> {
-    const { taskId, answer } = work
-    const hasFailed = !answer || 'error' in answer
+  /** Sends a task's result. If the peer is unavailable, the result is sent again when the peer redelivers the task. */
+  async #send(work: RunningTask, isRetry = false): Promise<void> {
+    const { taskId, result } = work
+    const hasFailed = !result || 'error' in result
     try {
-      await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId, ...answer })
-      this.#works.delete(taskId)
+      await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId, ...result })
+      this.#running.delete(taskId)
     } catch (error) {
       const code = error instanceof HyperspaceError ? error.code : undefined
-      // A peer that has taken it says NOT_FOUND the second time.
-      if (code === 'CONNECTION_LOST' && !isRepeated) return this.#send(work, true)
-      if (!hasFailed && !isAway(error) && code !== 'NOT_FOUND') {
-        // No JSON, or too much of it.
-        work.answer = failureOf(error)
+      // Retrying is safe: the peer returns NOT_FOUND if it already has the result.
+      if (code === 'CONNECTION_LOST' && !isRetry) return this.#send(work, true)
+      if (!hasFailed && !isUnavailable(error) && code !== 'NOT_FOUND') {
+        // The output is not valid JSON or is too large.
+        work.result = failureOf(error)
         return this.#send(work)
       }
-      const kept = [...this.#works.values()].filter(other => other.answer)
-      if (kept.length > mostKeptAnswers) this.#works.delete(kept[0]!.taskId)
+      const unsent = [...this.#running.values()].filter(other => other.result)
+      if (unsent.length > maxUnsentResults) this.#running.delete(unsent[0]!.taskId)
     }
   }
 
   #drop(taskId: string): void {
-    this.#works.get(taskId)?.stop.abort()
-    this.#works.delete(taskId)
+    this.#running.get(taskId)?.stop.abort()
+    this.#running.delete(taskId)
   }
 
-  async #stop(work: Work): Promise<void> {
+  async #stop(work: RunningTask): Promise<void> {
     this.#drop(work.taskId)
-    work.answer = { error: 'The agent that did the task has stopped.' }
+    work.result = { error: 'The worker stopped before finishing the task.' }
     await this.#send(work)
   }
 }
 
-function isAway(error: unknown): boolean {
+function isUnavailable(error: unknown): boolean {
   return error instanceof HyperspaceError && ['NO_PEER', 'CONNECTION_LOST', 'TIMEOUT'].includes(error.code)
 }
 
 function failureOf(error: unknown): { error: string } {
   const reason = error instanceof HyperspaceError ? error.advice : error instanceof Error ? error.message || error.name : String(error)
-  return { error: reason.slice(0, mostErrorCharacters) || 'It failed without a reason.' }
+  return { error: reason.slice(0, maxErrorLength) || 'The task failed without an error message.' }
 }

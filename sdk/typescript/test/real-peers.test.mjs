@@ -1,4 +1,4 @@
-// Tasks between real peers, which the SDK starts itself: HYPERSPACE_PROGRAM names the program.
+// Tests tasks between real peers that the SDK starts. Set HYPERSPACE_PROGRAM to the hyperspace executable.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -10,57 +10,57 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Hyperspace } from '../dist/esm/index.js'
 
 const command = process.env.HYPERSPACE_PROGRAM
-const skip = command ? false : 'HYPERSPACE_PROGRAM names no program to start peers with.'
+const skip = command ? false : 'HYPERSPACE_PROGRAM is not set.'
 const folder = mkdtempSync(join(tmpdir(), 'hyperspace-sdk-'))
 const start = (name, ...options) =>
   new Hyperspace({ data: join(folder, name), command, autostart: ['--api-port', '0', '--listen', '/ip4/127.0.0.1/tcp/0', '--local-tools', 'none', ...options] })
-let asker
+let caller
 let worker
 
 before(async () => {
   if (skip) return
-  asker = start('asker')
-  worker = start('worker', '--bootstrap', (await asker.node.info()).listen[0])
+  caller = start('caller')
+  worker = start('worker', '--bootstrap', (await caller.node.info()).listen[0])
   await worker.node.info()
 })
 
 after(async () => {
   await worker?.close()
-  await asker?.close()
+  await caller?.close()
   rmSync(folder, { recursive: true })
 })
 
-/** What `look` gives once it gives something. */
-async function eventually(look, what) {
+/** Polls `probe` until it returns a truthy value, and returns that value. */
+async function eventually(probe, description) {
   for (const until = Date.now() + 60_000; Date.now() < until; await delay(50)) {
-    const seen = await look()
+    const seen = await probe()
     if (seen) return seen
   }
-  throw new Error(`After 60 s there is no ${what}.`)
+  throw new Error(`Timed out after 60 s waiting for: ${description}.`)
 }
 
-const known = taskType => eventually(async () => (await asker.tool.discover({ capabilities: [`task.${taskType}`] }))[0], `worker for ${taskType}`)
+const waitForWorker = taskType => eventually(async () => (await caller.tool.discover({ capabilities: [`task.${taskType}`] }))[0], `worker for ${taskType}`)
 
-test('tasks of another peer are done and paid, and what is thrown is why one was not', { skip }, async () => {
+test('a worker is paid for a completed task, and a thrown error fails the task', { skip }, async () => {
   const ended = new AbortController()
   const work = async ({ task, data, sessionId }) => {
     if (!data) throw new Error(`'${task}' has no numbers.`)
     return { sum: data.numbers.reduce((a, b) => a + b), budget: (await worker.state.get(sessionId)).budget.max }
   }
   const serving = worker.recursive.serve('sum', work, { price: 0.01, description: 'Adds numbers.', atOnce: 2, signal: ended.signal })
-  assert.equal((await known('sum')).price, 0.01)
-  const session = await asker.state.begin({ budget: { max: 1 } })
-  const done = await asker.recursive.run({ task: { numbers: [1, 2, 3] }, taskType: 'sum', sessionId: session.id, budget: 0.5 })
+  assert.equal((await waitForWorker('sum')).price, 0.01)
+  const session = await caller.state.begin({ budget: { max: 1 } })
+  const done = await caller.recursive.run({ task: { numbers: [1, 2, 3] }, taskType: 'sum', sessionId: session.id, budget: 0.5 })
   assert.deepEqual([done.error, done.output, done.spent], [null, { sum: 6, budget: 0.01 }, 0.01])
   assert.deepEqual([session.budget.spent, session.trace.length], [0.01, 1])
-  const failed = await asker.recursive.run({ task: 'nothing', taskType: 'sum', budget: 0.5 })
+  const failed = await caller.recursive.run({ task: 'nothing', taskType: 'sum', budget: 0.5 })
   assert.deepEqual([failed.status, failed.spent], ['failed', 0])
   assert.match(failed.error, /'nothing' has no numbers/)
   ended.abort()
   await serving
 })
 
-test('the asker hears how a task goes and can call it off, and an output may be nothing', { skip }, async () => {
+test('a caller receives progress and can cancel a task, and the output is optional', { skip }, async () => {
   const aborted = []
   const serving = worker.recursive.serve('wait', async ({ task, signal, progress }) => {
     if (task === 'no') return
@@ -68,29 +68,29 @@ test('the asker hears how a task goes and can call it off, and an output may be 
     await once(signal, 'abort')
     aborted.push(task)
   })
-  await known('wait')
-  assert.equal((await asker.recursive.run({ task: 'no', taskType: 'wait', budget: 0 })).status, 'completed')
-  const { taskId } = await asker.recursive.run({ task: 'long', taskType: 'wait', budget: 0, wait: false })
-  await eventually(async () => (await asker.recursive.get({ taskId })).steps[0].progress === 'Waiting.', 'progress')
-  await asker.recursive.cancel({ taskId })
-  await eventually(() => aborted[0] === 'long', 'abortion')
+  await waitForWorker('wait')
+  assert.equal((await caller.recursive.run({ task: 'no', taskType: 'wait', budget: 0 })).status, 'completed')
+  const { taskId } = await caller.recursive.run({ task: 'long', taskType: 'wait', budget: 0, wait: false })
+  await eventually(async () => (await caller.recursive.get({ taskId })).steps[0].progress === 'Waiting.', 'progress')
+  await caller.recursive.cancel({ taskId })
+  await eventually(() => aborted[0] === 'long', 'cancellation')
   await worker.close()
   await serving
 })
 
-test('a worker serves again when its peer was started anew', { skip }, async () => {
+test('a worker resumes serving after its peer restarts', { skip }, async () => {
   const ended = new AbortController()
   const serving = worker.recursive.serve('shout', ({ task }) => task.toUpperCase(), { signal: ended.signal })
-  await known('shout')
-  const shout = async () => (await asker.recursive.run({ task: 'hello', taskType: 'shout', budget: 0, share: false })).output
+  await waitForWorker('shout')
+  const shout = async () => (await caller.recursive.run({ task: 'hello', taskType: 'shout', budget: 0, share: false })).output
   assert.equal(await shout(), 'HELLO')
   await worker.node.stop()
-  await eventually(async () => (await shout()) === 'HELLO', 'answer after the restart')
+  await eventually(async () => (await shout()) === 'HELLO', 'result after the restart')
   ended.abort()
   await serving
 })
 
-test("the documentation's sample does tasks until it is interrupted", { skip }, async () => {
+test("the documentation's worker sample serves tasks until it is interrupted", { skip }, async () => {
   const page = readFileSync(new URL('../../../docs/sdk.md', import.meta.url), 'utf8')
   const sample = page.split('```ts\n').map(text => text.split('```')[0]).find(text => text.includes('recursive.serve'))
   const file = join(folder, 'sample.mjs')
@@ -99,8 +99,8 @@ test("the documentation's sample does tasks until it is interrupted", { skip }, 
   const program = spawn(process.execPath, [file], { env: { ...process.env, HYPERSPACE_DATA: join(folder, 'worker') }, stdio: 'inherit' })
   const exited = once(program, 'exit')
   try {
-    await known('count-words')
-    const { output, spent } = await asker.recursive.run({ task: 'How many words are these?', taskType: 'count-words', budget: 1 })
+    await waitForWorker('count-words')
+    const { output, spent } = await caller.recursive.run({ task: 'How many words are these?', taskType: 'count-words', budget: 1 })
     assert.deepEqual([output, spent], [5, 0.001])
   } finally {
     program.kill('SIGINT')

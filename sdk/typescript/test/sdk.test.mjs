@@ -1,4 +1,4 @@
-// The SDK against a peer that loses answers, starts anew or isn't there. Against real peers it runs in Hyperspace.Tests/Interop.
+// Tests the SDK against a fake peer that drops responses, restarts or is absent. See also the tests with real peers in Hyperspace.Tests/Interop.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -12,20 +12,20 @@ import { Hyperspace, HyperspaceError, methods } from '../dist/esm/index.js'
 const folder = mkdtempSync(join(tmpdir(), 'hyperspace-sdk-'))
 const peers = []
 after(() => {
-  // A test that failed has not closed its peer.
+  // A failed test leaves its peer open.
   for (const peer of peers) peer.close()
   rmSync(folder, { recursive: true })
 })
 
-/** A peer that does with each call what `answer` says, and keeps what it was sent. */
-async function peerOf(answer) {
+/** Starts a fake peer that passes each call to `handler` and records the calls. */
+async function startFakePeer(handler) {
   const calls = []
   const server = createServer(async (request, response) => {
     const parts = []
     for await (const part of request) parts.push(part)
     const call = JSON.parse(Buffer.concat(parts).toString())
     calls.push(call)
-    answer(response, call, calls.length)
+    handler(response, call, calls.length)
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port: bound } = server.address()
@@ -43,10 +43,10 @@ async function peerOf(answer) {
 }
 
 const reply = (response, id, result) => response.end(JSON.stringify({ jsonrpc: '2.0', id, result }))
-const loseFirst = (response, { id }, count) => (count === 1 ? response.destroy() : reply(response, id, { ok: true, trace: [] }))
+const dropFirstResponse = (response, { id }, count) => (count === 1 ? response.destroy() : reply(response, id, { ok: true, trace: [] }))
 
-test('a paid call whose answer was lost is sent again with the same idempotency key', async () => {
-  const peer = await peerOf(loseFirst)
+test('a paid call is retried with the same idempotency key after a lost response', async () => {
+  const peer = await startFakePeer(dropFirstResponse)
   const hyperspace = new Hyperspace({ url: peer.url, token: 't' })
   await hyperspace.tool.invoke({ toolId: 'a/b', sessionId: 's' })
   await hyperspace.tool.invoke({ toolId: 'a/b', sessionId: 's' })
@@ -59,11 +59,11 @@ test('a paid call whose answer was lost is sent again with the same idempotency 
   await peer.close()
 })
 
-test('a call that could happen twice is sent once, and the error says what is open', async () => {
+test('a non-idempotent call is not retried and fails with CONNECTION_LOST', async () => {
   const never = Object.keys(methods).filter(method => methods[method] === false)
   assert.ok(never.includes('micropayments.channel.topUp') && never.includes('tool.stream'))
   for (const method of never) {
-    const peer = await peerOf(loseFirst)
+    const peer = await startFakePeer(dropFirstResponse)
     const lost = await new Hyperspace({ url: peer.url, token: 't' }).call(method, {}).catch(error => error)
     assert.ok(lost instanceof HyperspaceError)
     assert.deepEqual([lost.code, lost.method, lost.requestId, peer.calls.length], ['CONNECTION_LOST', method, peer.calls[0].id, 1])
@@ -71,11 +71,11 @@ test('a call that could happen twice is sent once, and the error says what is op
   }
 })
 
-test("a session's trace grows by what the calls answer, in any order, and is asked for only when a step is missing", async () => {
+test("a session's trace is built from out-of-order responses and fetched only when a step is missing", async () => {
   const budget = spent => ({ max: 5, spent })
   const steps = [0, 1, 2, 3].map(index => ({ index, name: 'a/b' }))
   const waiting = []
-  const peer = await peerOf((response, { id, method, params }) => {
+  const peer = await startFakePeer((response, { id, method, params }) => {
     if (method === 'state.begin') reply(response, id, { id: 's', budget: budget(0), trace: [] })
     else if (method === 'state.get') reply(response, id, { id: 's', budget: budget(3), trace: steps.slice(0, 3) })
     else waiting[params.params.index] = () => reply(response, id, { ok: true, step: steps[params.params.index], budget: budget(params.params.index + 1) })
@@ -87,16 +87,16 @@ test("a session's trace grows by what the calls answer, in any order, and is ask
   const invoke = index => hyperspace.tool.invoke({ toolId: 'a/b', sessionId: 's', params: { index } })
   await Promise.all([0, 1, 2].map(invoke))
   assert.deepEqual([session.trace, session.budget], [steps.slice(0, 3), budget(3)])
-  const asked = () => peer.calls.filter(call => call.method === 'state.get').length
-  const before = asked()
+  const fetchCount = () => peer.calls.filter(call => call.method === 'state.get').length
+  const before = fetchCount()
   assert.ok(before <= 1)
   await invoke(3)
-  assert.deepEqual([session.trace, session.budget, asked()], [steps, budget(4), before])
+  assert.deepEqual([session.trace, session.budget, fetchCount()], [steps, budget(4), before])
   await peer.close()
 })
 
-test('tools of the peer read in the folder that the program works in, or that it names', async () => {
-  const peer = await peerOf((response, { id }) => reply(response, id, { ok: true }))
+test('tool.invoke sends the working directory unless a folder or URL is specified', async () => {
+  const peer = await startFakePeer((response, { id }) => reply(response, id, { ok: true }))
   writeFileSync(join(folder, 'api-token'), 'token')
   writeFileSync(join(folder, 'api-url'), `${peer.url}/`)
   const call = { toolId: 'a/b', sessionId: 's' }
@@ -108,65 +108,65 @@ test('tools of the peer read in the folder that the program works in, or that it
   await peer.close()
 })
 
-test('a peer that starts anew on another port is found again', async () => {
-  const first = await peerOf((response, { id }) => reply(response, id, { peerId: 'first' }))
+test('the client reconnects to a peer that restarts on another port', async () => {
+  const first = await startFakePeer((response, { id }) => reply(response, id, { peerId: 'first' }))
   writeFileSync(join(folder, 'api-token'), 'token')
   writeFileSync(join(folder, 'api-url'), `${first.url}/`)
   const hyperspace = new Hyperspace({ data: folder })
   assert.equal((await hyperspace.node.info()).peerId, 'first')
   await first.close()
   const again = hyperspace.node.info()
-  const second = await peerOf((response, { id }) => reply(response, id, { peerId: 'second' }))
+  const second = await startFakePeer((response, { id }) => reply(response, id, { peerId: 'second' }))
   writeFileSync(join(folder, 'api-url'), `${second.url}/`)
   assert.equal((await again).peerId, 'second')
   await second.close()
 })
 
-test('a task that the peer gives again is answered again and not done again, and one that is called off is aborted', async () => {
+test('a redelivered task resends its result without running again, and a cancelled task is aborted', async () => {
   const lines = []
-  const say = message => lines.at(-1).write(`${JSON.stringify({ jsonrpc: '2.0', ...message })}\n`)
-  const give = taskId => say({ method: 'recursive.task', params: { taskId, taskType: 'echo', task: taskId, sessionId: 's' } })
-  const answers = []
-  const peer = await peerOf((response, { id, method, params }) => {
+  const send = message => lines.at(-1).write(`${JSON.stringify({ jsonrpc: '2.0', ...message })}\n`)
+  const assign = taskId => send({ method: 'recursive.task', params: { taskId, taskType: 'echo', task: taskId, sessionId: 's' } })
+  const results = []
+  const peer = await startFakePeer((response, { id, method, params }) => {
     if (method === 'recursive.serve') {
       lines.push(response)
-      say({ id, result: { taskType: 'echo', toolId: 'a/task.echo' } })
-      give('first')
-      if (lines.length === 2) give('second')
+      send({ id, result: { taskType: 'echo', toolId: 'a/task.echo' } })
+      assign('first')
+      if (lines.length === 2) assign('second')
       return
     }
-    answers.push(`${method} ${params.taskId} ${params.output}`)
-    if (answers.length > 2) return reply(response, id, { taskId: params.taskId })
-    // Both times the answer does not arrive; then the peer is gone for a moment.
+    results.push(`${method} ${params.taskId} ${params.output}`)
+    if (results.length > 2) return reply(response, id, { taskId: params.taskId })
+    // Drop the result twice, then disconnect the worker.
     response.destroy()
-    if (answers.length === 2) lines[0].destroy()
+    if (results.length === 2) lines[0].destroy()
   })
   const ended = new AbortController()
   const done = []
   const work = async ({ taskId, signal }) => {
     done.push(taskId)
     if (taskId === 'first') return 'echo'
-    say({ method: 'recursive.cancelled', params: { taskId } })
+    send({ method: 'recursive.cancelled', params: { taskId } })
     await once(signal, 'abort')
     ended.abort()
   }
   await new Hyperspace({ url: peer.url, token: 't' }).recursive.serve('echo', work, { price: 0.01, signal: ended.signal })
   assert.deepEqual(done, ['first', 'second'])
-  assert.deepEqual(answers, Array(3).fill('recursive.complete first echo'))
+  assert.deepEqual(results, Array(3).fill('recursive.complete first echo'))
   assert.deepEqual(peer.calls[0].params, { taskType: 'echo', price: 0.01 })
   await peer.close()
 })
 
-test('a task type that the peer refuses is not served, and the error says why', async () => {
+test('serve rejects with the error from the peer when the task type is invalid', async () => {
   const refusal = { code: -32602, message: 'No such type.', data: { code: 'INVALID_PARAMS' } }
-  const peer = await peerOf((response, { id }) => response.end(`${JSON.stringify({ jsonrpc: '2.0', id, error: refusal })}\n`))
+  const peer = await startFakePeer((response, { id }) => response.end(`${JSON.stringify({ jsonrpc: '2.0', id, error: refusal })}\n`))
   await assert.rejects(new Hyperspace({ url: peer.url, token: 't' }).recursive.serve('?', () => ''), { code: 'INVALID_PARAMS', advice: 'No such type.' })
   assert.equal(peer.calls.length, 1)
   await peer.close()
 })
 
-test('a refusal has its code, advice, request id and data', async () => {
-  const peer = await peerOf((response, { id }) =>
+test('an error exposes its code, advice, request ID and data', async () => {
+  const peer = await startFakePeer((response, { id }) =>
     response.end(JSON.stringify({ jsonrpc: '2.0', id, error: { code: -32031, message: 'It costs 2.', data: { code: 'PRICE_CHANGED', price: 2 } } })),
   )
   const error = await new Hyperspace({ url: peer.url, token: 't' }).tool.invoke({ toolId: 'a/b', sessionId: 's' }).catch(e => e)
@@ -177,7 +177,7 @@ test('a refusal has its code, advice, request id and data', async () => {
   await peer.close()
 })
 
-test('without a peer the error says how to get one', async () => {
+test('the NO_PEER error explains how to start a peer', async () => {
   const data = join(folder, 'nobody')
   const alone = await new Hyperspace({ data }).node.info().catch(error => error)
   assert.equal(alone.code, 'NO_PEER')
@@ -187,16 +187,16 @@ test('without a peer the error says how to get one', async () => {
   assert.match(missing.advice, /'no-such-hyperspace' cannot be started.*PATH/)
 })
 
-test('a call is given up by its signal', async () => {
+test('an abort signal cancels a call', async () => {
   const aborted = new AbortController()
-  const peer = await peerOf(() => aborted.abort())
+  const peer = await startFakePeer(() => aborted.abort())
   const call = new Hyperspace({ url: peer.url, token: 't' }).node.info(undefined, { signal: aborted.signal })
   await assert.rejects(call, { name: 'AbortError' })
   assert.equal(peer.calls.length, 1)
   await peer.close()
 })
 
-test('it is required by CommonJS, too', () => {
+test('the package can be loaded with require()', () => {
   const { Hyperspace: required } = createRequire(import.meta.url)('../dist/cjs/index.js')
   assert.equal(typeof new required({ data: folder }).tool.invoke, 'function')
 })

@@ -1,4 +1,4 @@
-"""Calls of the API: sent again when that is safe, answered with records or a HAPError."""
+"""API calls with safe retries. Each call returns records or raises HAPError."""
 
 from __future__ import annotations
 
@@ -11,106 +11,106 @@ from weakref import WeakValueDictionary
 from .. import _rpc as rpc
 from ..api import IDEMPOTENCY_KEYS, REPEATABLE
 from ..errors import HAPError
-from .._http import Address, NoAnswer
-from .._peer import PeerProgram
+from .._http import Address, NoResponse
+from .._peer import PeerProcess
 from ..records import Record, read
-from .exchange import ask
+from .exchange import send_request
 from .io import sleep
 from .live import Live, LiveSession
 
 T = TypeVar("T")
 
-_START_SECONDS = 60.0
+_START_TIMEOUT = 60.0
 _log = logging.getLogger("hap_sdk")
 
 
 class Caller:
-    """Calls methods of a peer, wherever it is at the moment."""
+    """Calls a peer's API methods, resolving the peer's address for each attempt."""
 
-    def __init__(self, find: Callable[[], Address], program: Optional[PeerProgram], retries: int, timeout: float, folder: Callable[[], Optional[str]]) -> None:
+    def __init__(self, find: Callable[[], Address], program: Optional[PeerProcess], retries: int, timeout: float, folder: Callable[[], Optional[str]]) -> None:
         self._find, self._program, self._folder = find, program, folder
-        self._pauses = [0.1 * 3**attempt for attempt in range(retries)]
+        self._backoffs = [0.1 * 3**attempt for attempt in range(retries)]
         self._timeout = timeout
         self._was_reached = False
         self._sessions: WeakValueDictionary[str, LiveSession] = WeakValueDictionary()
-        self._looks = itertools.count()
+        self._versions = itertools.count()
 
     async def call(self, method: str, params: Mapping[str, Any], kind: Type[Record] = Record) -> Any:
-        """Calls a method; params that are None are left out. The answer's records are of a kind."""
-        given = {name: value for name, value in params.items() if value is not None}
-        if method == "tool.invoke" and "folder" not in given and (folder := self._folder()):
-            given["folder"] = folder
-        # A call that may be repeated changes nothing in a session.
-        spends = None if method in REPEATABLE else self.session(given)
-        look = next(self._looks)
+        """Call a method and return its result as records of type ``kind``. Parameters that are None are omitted."""
+        sent = {name: value for name, value in params.items() if value is not None}
+        if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
+            sent["folder"] = folder
+        # Retryable methods do not modify a session.
+        session = None if method in REPEATABLE else self.session(sent)
+        version = next(self._versions)
         try:
-            answer = await self._ask(method, given)
+            result = await self._send(method, sent)
         except HAPError as error:
             if error.number is not None:
-                await self.look_at(spends)
+                await self.refresh(session)
             raise
-        if spends is not None and not spends.add(answer):
-            await self.look_at(spends)
-        return self._live(read(answer, kind), look)
+        if session is not None and not session.add(result):
+            await self.refresh(session)
+        return self._bind(read(result, kind), version)
 
     def session(self, params: Mapping[str, Any]) -> Optional[LiveSession]:
-        """The session that a call belongs to, if somebody still holds it."""
+        """Return the session that a call belongs to, if the application still references it."""
         return self._sessions.get(params.get("sessionId", ""))
 
-    async def look_at(self, session: Optional[LiveSession]) -> None:
-        """Brings a session up to date."""
+    async def refresh(self, session: Optional[LiveSession]) -> None:
+        """Fetch a session's current state from the peer."""
         if session is None:
             return
-        look = next(self._looks)
+        version = next(self._versions)
         try:
-            now = read(await self._ask("state.get", {"sessionId": session.id}), LiveSession)
+            now = read(await self._send("state.get", {"sessionId": session.id}), LiveSession)
         except HAPError as error:
-            # What was called has its answer, which must not be lost for this.
-            _log.warning("The trace of session %s is not up to date: %s", session.id, error)
+            # A failed refresh must not hide the result of the original call.
+            _log.warning("Failed to refresh the trace of session %s: %s", session.id, error)
             return
-        session.take(now, look)
+        session.take(now, version)
 
-    async def reach(self, use: Callable[[Address], Awaitable[T]], is_repeatable: bool) -> T:
-        """Has the peer used; waits while it starts, and tries again where nothing can be done or paid twice."""
-        pauses, until = iter(self._pauses), time.monotonic() + _START_SECONDS
+    async def with_retries(self, send: Callable[[Address], Awaitable[T]], is_retryable: bool) -> T:
+        """Run ``send`` against the peer. Waits while the peer starts, and retries only if nothing can be executed or paid twice."""
+        backoffs, deadline = iter(self._backoffs), time.monotonic() + _START_TIMEOUT
         while True:
             try:
-                used = await use(self._find())
+                result = await send(self._find())
                 self._was_reached = True
                 if self._program is not None:
-                    self._program.note_ready()
-                return used
-            except NoAnswer as error:
-                pause = self._pause_after(error, is_repeatable, pauses, until)
-                if not pause:
+                    self._program.mark_ready()
+                return result
+            except NoResponse as error:
+                backoff = self._next_backoff(error, is_retryable, backoffs, deadline)
+                if not backoff:
                     raise
-            await sleep(pause)
+            await sleep(backoff)
 
-    def _pause_after(self, error: NoAnswer, is_repeatable: bool, pauses: Iterator[float], until: float) -> float:
-        """How long to wait before the call is sent again; 0: it is not."""
+    def _next_backoff(self, error: NoResponse, is_retryable: bool, backoffs: Iterator[float], deadline: float) -> float:
+        """Return the delay in seconds before the next retry, or 0 to stop retrying."""
         if error.was_sent:
-            return next(pauses, 0) if is_repeatable else 0
+            return next(backoffs, 0) if is_retryable else 0
         if not error.is_starting:
             if self._program is None:
-                # A peer that has never been there won't come by waiting; one that was may be restarting.
-                may_return = error.was_there or (self._was_reached and error.code == "NO_PEER")
-                return next(pauses, 0) if may_return else 0
+                # Retry only if a peer was running earlier, because that peer may be restarting.
+                may_return = error.was_running or (self._was_reached and error.code == "NO_PEER")
+                return next(backoffs, 0) if may_return else 0
             self._program.ensure()
-        return 0.1 if time.monotonic() < until else 0
+        return 0.1 if time.monotonic() < deadline else 0
 
-    async def _ask(self, method: str, params: Dict[str, Any]) -> Any:
+    async def _send(self, method: str, params: Dict[str, Any]) -> Any:
         key = IDEMPOTENCY_KEYS.get(method)
         if key is not None:
             params = {key: rpc.new_id(), **params}
         request_id, body = rpc.request(method, params)
         try:
-            answer = await self.reach(lambda address: ask(address, body, self._timeout), key is not None or method in REPEATABLE)
-            return rpc.result(answer)
-        except (NoAnswer, HAPError) as error:
+            result = await self.with_retries(lambda address: send_request(address, body, self._timeout), key is not None or method in REPEATABLE)
+            return rpc.result(result)
+        except (NoResponse, HAPError) as error:
             raise rpc.failure(error, method, request_id, params.get(key or "")) from error.__cause__
 
-    def _live(self, result: Any, look: int) -> Any:
-        """The result, whose sessions and channels can be worked with; a session that is held already is that one."""
+    def _bind(self, result: Any, version: int) -> Any:
+        """Bind the sessions and channels in a result to this caller. A session that is already tracked is updated and reused."""
         parts = cast(List[Any], result) if isinstance(result, list) else [result]
         for part in parts:
             if isinstance(part, Live):
@@ -118,5 +118,5 @@ class Caller:
         if not isinstance(result, LiveSession):
             return cast(Any, result)
         known = self._sessions.setdefault(result.id, result)
-        known.take(result, look)
+        known.take(result, version)
         return known

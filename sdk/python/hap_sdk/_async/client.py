@@ -1,4 +1,4 @@
-"""The client."""
+"""The client entry point."""
 
 from __future__ import annotations
 
@@ -6,18 +6,19 @@ import os
 from typing import Any, Mapping, Optional, Sequence, Union
 
 from .._http import Address
-from .._peer import DataDirectory, PeerProgram, working_folder
+from .._peer import DataDirectory, PeerProcess, working_folder
 from .calls import Caller
 from .io import sleep
 from .methods import Api
 
-_STOP_SECONDS = 15.0
+_STOP_TIMEOUT = 15.0
 
 
 class HAPClient(Api):
-    """Calls the peer that runs on this machine.
+    """A client for the Hyperspace peer on this machine.
 
-    Without arguments it is the peer of the data directory in HYPERSPACE_DATA, or of ~/.hyperspace. The peer may be restarted at any time.
+    By default, the client uses the peer whose data directory is HYPERSPACE_DATA, or ~/.hyperspace. The client reconnects if the peer
+    restarts.
     """
 
     def __init__(
@@ -32,39 +33,42 @@ class HAPClient(Api):
         timeout: float = 660.0,
         folder: Union[str, "os.PathLike[str]", None] = None,
     ) -> None:
-        """data: The peer's data directory.
-        url, token: Its API, where its data directory cannot be read; both or none.
-        autostart: Starts a peer if none runs: True, or options of ``hyperspace start``, as ["--mdns"]. It goes on until this client is closed,
-            also after this program.
-        command: What starts one, with its first arguments.
-        retries: How often a call is sent again when its answer was lost; only calls that change nothing, or have an idempotency key.
-        timeout: How long to wait for an answer, in seconds. Tools may take ten minutes.
-        folder: Whose files the peer's own tools may read in calls that name none. The folder that this program works in unless given, if that is not
-            the home directory or above, and the peer was not given by its url.
+        """Create a client.
+
+        data: The peer's data directory.
+        url, token: The API's URL and token, for use when the data directory is not readable. Pass both or neither.
+        autostart: Whether to start a peer if none is running. Pass a list to add options to ``hyperspace start``, such as ["--mdns"].
+            The peer outlives this process unless the client is closed.
+        command: The command that starts the peer, with any leading arguments.
+        retries: The maximum number of retries after a lost response. Only calls that change nothing or have an idempotency key are
+            retried.
+        timeout: The response timeout in seconds. A tool call can take up to ten minutes.
+        folder: The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is
+            the home directory or one of its ancestors, or url is set.
         """
         if (url is None) != (token is None):
-            raise TypeError("Give url and token, or none of them.")
+            raise TypeError("Pass both url and token, or neither.")
         directory = DataDirectory(data)
-        given = None if url is None or token is None else Address.of(url, token)
+        address = None if url is None or token is None else Address.of(url, token)
         options = () if isinstance(autostart, bool) else autostart
         command = [command] if isinstance(command, str) else command
-        self._program = None if autostart is False else PeerProgram(directory, command, options)
-        reads = (lambda: os.fspath(folder)) if folder is not None else working_folder if given is None else lambda: None
-        super().__init__(Caller(lambda: given or directory.address(), self._program, retries, timeout, reads))
+        self._program = None if autostart is False else PeerProcess(directory, command, options)
+        default_folder = (lambda: os.fspath(folder)) if folder is not None else working_folder if address is None else lambda: None
+        super().__init__(Caller(lambda: address or directory.address(), self._program, retries, timeout, default_folder))
 
     async def call(self, method: str, params: Optional[Mapping[str, Any]] = None) -> Any:
-        """Calls a method by its name in the API, with the API's names of parameters: what the API answered can be given back as it is."""
+        """Call a method by its API name, with the API's camelCase parameter names. Results can be passed back as parameters unchanged."""
         return await self._caller.call(method, params or {})
 
     async def close(self) -> None:
-        """Stops the peer if this client started it."""
+        """Stop the peer if this client started it."""
         if self._program is None:
             return
         self._program.stop()
-        left = _STOP_SECONDS
-        while self._program.is_running() and left > 0:
+        remaining = _STOP_TIMEOUT
+        while self._program.is_running() and remaining > 0:
             await sleep(0.05)
-            left -= 0.05
+            remaining -= 0.05
         if self._program.is_running():
             self._program.kill()
 

@@ -1,4 +1,4 @@
-"""One call on a connection of its own."""
+"""HTTP request and response exchanges, with one connection per call."""
 
 from __future__ import annotations
 
@@ -6,15 +6,15 @@ from typing import Optional
 
 from .. import _http as http
 from ..errors import HAPError
-from .._http import Address, NoAnswer
+from .._http import Address, NoResponse
 from .io import Connection
 
-_MOST_BYTES = 256 << 20
+_MAX_RESPONSE_BYTES = 256 << 20
 _YEAR = 365 * 24 * 3600.0
 
 
-async def ask(address: Address, body: bytes, timeout: float) -> bytes:
-    """Sends a call and gives its answer."""
+async def send_request(address: Address, body: bytes, timeout: float) -> bytes:
+    """Send a request and return the response body."""
     connection = await _connect(address, timeout)
     received = bytearray()
     try:
@@ -24,21 +24,21 @@ async def ask(address: Address, body: bytes, timeout: float) -> bytes:
             if not part:
                 break
             received += part
-            if len(received) > _MOST_BYTES:
-                raise HAPError("REFUSED", f"The answer has more than {_MOST_BYTES} bytes.")
+            if len(received) > _MAX_RESPONSE_BYTES:
+                raise HAPError("REFUSED", f"The response exceeds {_MAX_RESPONSE_BYTES} bytes.")
     except TimeoutError:
-        raise HAPError("CONNECTION_LOST", f"No answer came within {timeout:g} s; whether the call was carried out is not known.") from None
+        raise HAPError("CONNECTION_LOST", f"The call timed out after {timeout:g} s. It may have been executed.") from None
     except OSError as error:
-        raise NoAnswer(f"The connection to the peer broke ({error}).", was_sent=True) from error
+        raise NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True) from error
     finally:
         connection.close()
-    response, answer = http.answer(bytes(received))
-    http.check(address, response, answer)
-    return answer
+    response, content = http.parse_response(bytes(received))
+    http.check(address, response, content)
+    return content
 
 
 class Lines:
-    """The lines of an answer, as they come; for as long as the connection lasts."""
+    """Reads a streamed response line by line until the connection closes."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
@@ -46,31 +46,31 @@ class Lines:
 
     @classmethod
     async def open(cls, address: Address, body: bytes) -> Lines:
-        """Sends a call; ends when the answer begins."""
+        """Send a request and return once the response headers have arrived."""
         lines = cls(await _connect(address, _YEAR))
         try:
             await lines._connection.write(http.streamed_call(address, body))
-            head = await lines._until(b"\r\n\r\n")
-            response, _ = http.answer(head, has_body=False)
+            head = await lines._read_until(b"\r\n\r\n")
+            response, _ = http.parse_response(head, has_body=False)
             if response.status != 200:
-                http.check(address, *http.answer(head + await lines._until(None)))
+                http.check(address, *http.parse_response(head + await lines._read_until(None)))
             return lines
         except OSError as error:
             lines.close()
-            raise NoAnswer(f"The connection to the peer broke ({error}).", was_sent=True) from error
+            raise NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True) from error
         except BaseException:
             lines.close()
             raise
 
     async def next(self) -> Optional[bytes]:
-        """The next line; None at the end."""
-        return await self._until(b"\n") or None
+        """Return the next line, or None at the end of the stream."""
+        return await self._read_until(b"\n") or None
 
     def close(self) -> None:
         self._connection.close()
 
-    async def _until(self, end: Optional[bytes]) -> bytes:
-        """What comes up to an end and with it; nothing when the connection ends before. Without an end, all that comes."""
+    async def _read_until(self, end: Optional[bytes]) -> bytes:
+        """Read up to and including ``end``. Returns b"" if the connection closes first. If ``end`` is None, reads until it closes."""
         searched = 0
         while True:
             at = -1 if end is None else self._received.find(end, searched)
@@ -83,13 +83,13 @@ class Lines:
             if not part:
                 return bytes(self._received) if end is None else b""
             self._received += part
-            if len(self._received) > _MOST_BYTES:
-                raise HAPError("REFUSED", f"A line of the answer has more than {_MOST_BYTES} bytes.")
+            if len(self._received) > _MAX_RESPONSE_BYTES:
+                raise HAPError("REFUSED", f"A response line exceeds {_MAX_RESPONSE_BYTES} bytes.")
 
 
 async def _connect(address: Address, timeout: float) -> Connection:
-    """A connection to the peer; NoAnswer when there is none."""
+    """Connect to the peer. Raises NoResponse on failure."""
     try:
         return await Connection.open(address.host, address.port, timeout)
     except OSError as error:
-        raise NoAnswer(f"The peer at {address} does not answer ({error or 'it took too long'}); is it running?", was_there=True) from error
+        raise NoResponse(f"Cannot connect to the peer at {address} ({error or 'timed out'}). Check that it is running.", was_running=True) from error

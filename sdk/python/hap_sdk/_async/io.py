@@ -1,4 +1,4 @@
-"""What the client needs of the outside: a TCP connection with a deadline, time, and work side by side."""
+"""I/O primitives that differ between the async and sync clients: TCP connections, sleeping and background tasks."""
 
 from __future__ import annotations
 
@@ -9,28 +9,28 @@ sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
 
 
-class Beside:
-    """Something that is done beside what began it."""
+class BackgroundTask:
+    """Runs a coroutine concurrently with its creator."""
 
-    def __init__(self, do: Callable[[], Awaitable[None]]) -> None:
-        self._task = asyncio.ensure_future(do())
+    def __init__(self, function: Callable[[], Awaitable[None]]) -> None:
+        self._task = asyncio.ensure_future(function())
 
     def cancel(self) -> None:
-        """Ends it with a CancelledError."""
+        """Cancel the task by raising CancelledError in it."""
         self._task.cancel()
 
     async def wait(self) -> None:
-        """Until it is done; fails as it did. Whoever gives up waiting does not end it."""
+        """Wait for the task and re-raise its exception. Cancelling the wait does not cancel the task."""
         await asyncio.shield(self._task)
 
 
 class Connection:
-    """A connection of which everything together must be done within its timeout, or it fails with TimeoutError."""
+    """A TCP connection with one deadline for all operations. Raises TimeoutError after the deadline."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, timeout: float) -> None:
         self._reader, self._writer = reader, writer
-        self._is_late = False
-        # Not asyncio.wait_for, which before Python 3.12 loses a cancellation that comes when the awaited is just done.
+        self._timed_out = False
+        # Avoid asyncio.wait_for: before Python 3.12, it loses a cancellation that arrives just as the awaited operation completes.
         self._deadline = asyncio.get_running_loop().call_later(timeout, self._expire)
 
     @classmethod
@@ -42,18 +42,18 @@ class Connection:
         try:
             await self._writer.drain()
         except OSError:
-            self._check()
+            self._raise_if_timed_out()
             raise
 
     async def read(self) -> bytes:
-        """What has come; nothing at the end."""
+        """Return the next received bytes, or empty bytes at the end of the stream."""
         try:
             data = await self._reader.read(1 << 16)
         except OSError:
-            self._check()
+            self._raise_if_timed_out()
             raise
         if not data:
-            self._check()
+            self._raise_if_timed_out()
         return data
 
     def close(self) -> None:
@@ -61,9 +61,9 @@ class Connection:
         self._writer.close()
 
     def _expire(self) -> None:
-        self._is_late = True
+        self._timed_out = True
         self._writer.transport.abort()
 
-    def _check(self) -> None:
-        if self._is_late:
+    def _raise_if_timed_out(self) -> None:
+        if self._timed_out:
             raise TimeoutError

@@ -1,4 +1,4 @@
-"""Sessions and payment channels that can be worked with."""
+"""Session and payment channel records that have methods."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class Live(Record):
-    """A record that knows who gave it."""
+    """A record bound to the client that returned it."""
 
     if TYPE_CHECKING:
         _caller: Caller
@@ -22,23 +22,23 @@ class Live(Record):
 
 
 class LiveSession(api.Session, Live):
-    """A session whose members, as its trace and budget, are brought up to date after each call in it. ``async with`` ends it."""
+    """A session whose trace and budget are updated after each call. ``async with`` ends the session."""
 
     _records = api.Session._records
-    _look = -1
+    _version = -1
 
-    def take(self, now: api.Session, look: int) -> None:
-        """Becomes what a look at the session gave, unless more is known: answers may overtake each other, and a trace only grows."""
-        if look > self._look and len(now.get("trace", [])) >= len(self.get("trace", [])):
-            self._look = look
-            self.update(now)
+    def take(self, snapshot: api.Session, version: int) -> None:
+        """Apply a snapshot of the session unless it is stale. Responses can arrive out of order, and a trace only grows."""
+        if version > self._version and len(snapshot.get("trace", [])) >= len(self.get("trace", [])):
+            self._version = version
+            self.update(snapshot)
 
-    def add(self, answer: Any) -> bool:
-        """Adds the step that a call's answer tells of. False: the peer must be asked what the session is like."""
-        told = cast(Dict[str, Any], answer) if isinstance(answer, dict) else {}
-        step, budget = told.get("step"), told.get("budget")
+    def add(self, response: Any) -> bool:
+        """Append the step from a call's result to the trace. Returns False if the session must be fetched from the peer instead."""
+        fields = cast(Dict[str, Any], response) if isinstance(response, dict) else {}
+        step, budget = fields.get("step"), fields.get("budget")
         known: List[Any] = self.get("trace", [])
-        # One that is missing before it belongs to a call whose answer comes later, or to another program.
+        # A gap in the trace means that an earlier step belongs to a pending call or to another client.
         if not step or not budget or step["index"] > len(known):
             return False
         if step["index"] == len(known):
@@ -46,7 +46,7 @@ class LiveSession(api.Session, Live):
         return True
 
     async def end(self, result: Any = None) -> LiveSession:
-        """Ends the session; again is the same."""
+        """End the session. This method is idempotent."""
         return await self._caller.call("state.end", {"sessionId": self.id, "result": result}, LiveSession)
 
     async def __aenter__(self) -> LiveSession:
@@ -58,23 +58,23 @@ class LiveSession(api.Session, Live):
 
 
 class PayChannel(api.Channel, Live):
-    """A payment channel as it was when it was asked for. ``async with`` closes it."""
+    """A snapshot of a payment channel. ``async with`` closes the channel."""
 
     async def pay(self, amount: api.Amount, memo: Optional[str] = None, *, request_id: Optional[str] = None) -> api.ChannelPayment:
-        """Pays the payee over it; taken and spent at once. The same request_id is not charged again."""
+        """Pay the payee. The amount is accepted and spent in one step. A repeated request_id is not charged again."""
         params = {"channelId": self.channel_id, "amount": amount, "memo": memo, "requestId": request_id}
         return await self._caller.call("micropayments.channel.pay", params, api.ChannelPayment)
 
     async def top_up(self, amount: api.Amount) -> PayChannel:
-        """Adds to its deposit."""
-        return self._now(await self._caller.call("micropayments.channel.topUp", {"channelId": self.channel_id, "amount": amount}, PayChannel))
+        """Add funds to the channel's deposit."""
+        return self._apply(await self._caller.call("micropayments.channel.topUp", {"channelId": self.channel_id, "amount": amount}, PayChannel))
 
     async def close(self) -> PayChannel:
-        """Closes it: what was spent is settled, and the remainder comes back."""
-        return self._now(await self._caller.call("micropayments.channel.close", {"channelId": self.channel_id}, PayChannel))
+        """Close the channel: settle the amount spent and refund the remainder."""
+        return self._apply(await self._caller.call("micropayments.channel.close", {"channelId": self.channel_id}, PayChannel))
 
-    def _now(self, answer: PayChannel) -> PayChannel:
-        self.update(answer)
+    def _apply(self, response: PayChannel) -> PayChannel:
+        self.update(response)
         return self
 
     async def __aenter__(self) -> PayChannel:

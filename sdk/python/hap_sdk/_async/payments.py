@@ -1,4 +1,4 @@
-"""Paying servers over HTTP."""
+"""An HTTP client that handles payment requests."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from .live import LiveSession
 
 
 class PayingClient:
-    """Fetches over HTTP and pays when the server asks for it (402), within a budget of its own. ``async with`` ends its session."""
+    """An HTTP client with its own budget that pays when a server requires payment (402). ``async with`` ends its session."""
 
     def __init__(self, caller: Caller, wallet: Optional[str], budget: api.Amount, max_price: api.Amount, currency: Optional[str]) -> None:
         self._caller, self._wallet = caller, wallet
         self._budget, self._max_price, self._currency = budget, max_price, currency
         self.session: Optional[LiveSession] = None
-        """Its session, once something was fetched."""
+        """The client's session, or None before the first request."""
         self._key = rpc.new_id()
 
     async def fetch(
@@ -32,7 +32,7 @@ class PayingClient:
         idempotency_key: Optional[str] = None,
         timeout_ms: Optional[int] = None,
     ) -> api.Fetched:
-        """Sends a request, and pays for its answer if need be. After ``payment`` "pending", repeat it with its idempotency_key."""
+        """Send a request, and pay if required. If the result's ``payment`` is "pending", retry with its idempotency_key."""
         session = self.session or await self._begin()
         params = {
             "url": url,
@@ -48,7 +48,7 @@ class PayingClient:
         return await self._caller.call("micropayments.fetch", params, api.Fetched)
 
     async def close(self) -> None:
-        """Ends its session."""
+        """End the client's session."""
         if self.session is not None:
             await self.session.end()
 
@@ -56,9 +56,9 @@ class PayingClient:
         if self._wallet is not None:
             peer: api.PeerInfo = await self._caller.call("node.info", {}, api.PeerInfo)
             if self._wallet.lower() != peer.wallet_address.lower():
-                advice = f"The peer pays with its own wallet, {peer.wallet_address}, and holds no other: leave 'wallet' out, or give that address."
+                advice = f"The peer can pay only from its own wallet, {peer.wallet_address}. Omit 'wallet', or pass that address."
                 raise HAPError("OPERATION_DENIED", advice)
-        # Fetches that begin side by side get the same session for the key.
+        # The idempotency key makes concurrent first requests share one session.
         begin = {"budget": {"max": self._budget, "currency": self._currency or "USDC"}, "idempotencyKey": self._key}
         session: LiveSession = await self._caller.call("state.begin", begin, LiveSession)
         self.session = session
@@ -71,19 +71,19 @@ class PayingClient:
         await self.close()
 
 
-class PayingClients:
-    """Makes them."""
+class PayingClientMixin:
+    """Adds ``Client`` to the micropayments namespace."""
 
     _caller: Caller
 
     def Client(
         self, wallet: Optional[str] = None, *, max_price: api.Amount = 0.1, budget: api.Amount = 1, currency: Optional[str] = None
     ) -> PayingClient:
-        """A client that pays servers over HTTP.
+        """Create an HTTP client that pays when a server requires payment.
 
-        wallet: The address of the wallet that pays. Only the peer's own can.
-        max_price: The most for one answer.
-        budget: The most for all together.
-        currency: Of both; USDC unless given.
+        wallet: The address of the paying wallet. Must be the peer's own wallet.
+        max_price: The maximum price of one request.
+        budget: The maximum total cost of all requests.
+        currency: The currency of max_price and budget. Default: USDC.
         """
         return PayingClient(self._caller, wallet, budget, max_price, currency)

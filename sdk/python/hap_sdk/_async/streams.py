@@ -1,4 +1,4 @@
-"""Calls that send something while they run: tokens of a tool, messages of a topic."""
+"""Streaming calls: tool output and gossip subscriptions."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from typing import Any, Dict, Mapping, Optional
 from .. import _rpc as rpc
 from .. import api
 from ..errors import HAPError
-from .._http import NoAnswer
+from .._http import NoResponse
 from ..records import read
 from .calls import Caller
 from .exchange import Lines
 
 
 class Stream:
-    """A call that begins with the iteration, and ends with ``async with`` or ``close``."""
+    """A streaming call. The call starts on the first iteration and ends on ``close`` or when its ``async with`` block exits."""
 
     _method = ""
 
@@ -27,51 +27,51 @@ class Stream:
         self._has_ended = False
 
     async def close(self) -> None:
-        """Ends the call, if it runs."""
+        """End the call if it is running."""
         self._has_ended = True
         if self._lines is not None:
             self._lines.close()
             self._lines = None
-            await self._caller.look_at(self._caller.session(self._params))
+            await self._caller.refresh(self._caller.session(self._params))
 
     async def _next(self) -> Optional[Dict[str, Any]]:
-        """The next message; None after the end."""
+        """Return the next message, or None after the stream has ended."""
         if self._has_ended:
             return None
         try:
             lines = self._lines
             if lines is None:
-                lines = self._lines = await self._caller.reach(lambda address: Lines.open(address, self._request), self._method in api.REPEATABLE)
+                lines = self._lines = await self._caller.with_retries(lambda address: Lines.open(address, self._request), self._method in api.REPEATABLE)
                 if self._has_ended:
-                    # It was closed meanwhile.
+                    # The stream was closed while connecting.
                     await self.close()
                     return None
             line = await lines.next()
             if line is None:
-                raise NoAnswer("The peer closed the connection.", was_sent=True)
+                raise NoResponse("The peer closed the connection.", was_sent=True)
             message: Dict[str, Any] = json.loads(line)
             if "id" in message:
                 rpc.result_of(message)
             return message
         except (OSError, ValueError) as error:
             await self.close()
-            lost = NoAnswer(f"The connection to the peer broke ({error}).", was_sent=True)
+            lost = NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True)
             raise rpc.failure(lost, self._method, self._request_id, None) from error
-        except (NoAnswer, HAPError) as error:
+        except (NoResponse, HAPError) as error:
             await self.close()
             raise rpc.failure(error, self._method, self._request_id, None) from error.__cause__
 
 
 class TokenStream(Stream):
-    """The text of a tool that streams, as it comes."""
+    """Yields the output of a streaming tool as it arrives."""
 
     _method = "tool.stream"
     total: int = 0
-    """Tokens that have come."""
+    """The number of tokens received so far."""
     cost: float = 0.0
-    """What they cost together."""
+    """The total cost of the tokens received so far."""
     result: Optional[api.StreamResult] = None
-    """What the stream came to; None before its end. Look at its ``ok``: a tool can fail midway."""
+    """The final result, or None until the stream ends. Check ``ok``, because a tool can fail midway."""
 
     async def __aenter__(self) -> TokenStream:
         return self
@@ -96,7 +96,7 @@ class TokenStream(Stream):
 
 
 class Subscription(Stream):
-    """Messages on a topic, until it is closed. ``async with`` waits until it is in place."""
+    """Yields a topic's messages until closed. ``async with`` waits until the subscription is active."""
 
     _method = "gossip.subscribe"
 

@@ -1,4 +1,4 @@
-"""Doing tasks for other agents."""
+"""Workers that serve tasks for other agents."""
 
 from __future__ import annotations
 
@@ -9,80 +9,80 @@ from .. import api
 from ..errors import HAPError
 from ..records import read
 from .calls import Caller
-from .io import Beside, CancelledError, sleep
+from .io import BackgroundTask, CancelledError, sleep
 from .live import Live
 from .streams import Stream
 
-# A peer keeps a worker's tasks for a minute after the connection was lost.
-_RETURN_SECONDS = 1.0
-_MOST_ERROR_CHARACTERS = 2000
-_MOST_KEPT_ANSWERS = 32
-_AWAY = ("NO_PEER", "CONNECTION_LOST", "TIMEOUT")
+# The peer retains a worker's tasks for one minute after a disconnect.
+_RECONNECT_DELAY = 1.0
+_MAX_ERROR_LENGTH = 2000
+_MAX_UNSENT_RESULTS = 32
+_UNAVAILABLE_CODES = ("NO_PEER", "CONNECTION_LOST", "TIMEOUT")
 _log = logging.getLogger("hap_sdk")
 
 
 class Task(api.AssignedTask, Live):
-    """A task for this program. Tools and further tasks that run in its ``session_id`` are paid out of what it brings in."""
+    """A task assigned to this worker. Tool calls and subtasks that use its ``session_id`` are paid from the task's earnings."""
 
     is_cancelled: bool
-    """Nobody waits for it any more, or the worker was closed."""
-    _answer: Optional[Mapping[str, Any]] = None
-    _run: Optional[Beside] = None
+    """Whether the task was cancelled or the worker was closed."""
+    _result: Optional[Mapping[str, Any]] = None
+    _run: Optional[BackgroundTask] = None
 
     async def progress(self, sentence: str) -> None:
-        """Tells the asker how it goes. Never fails: a sentence that can't be told is left out."""
+        """Send a progress update to the caller. Never fails: an update that cannot be delivered is dropped."""
         try:
             await self._caller.call("recursive.progress", {"taskId": self.task_id, "progress": sentence})
         except HAPError as error:
-            _log.info("The progress of task %s could not be told: %s", self.task_id, error)
+            _log.info("Failed to report the progress of task %s: %s", self.task_id, error)
 
 
 class Assignments(Stream):
-    """What the peer gives a worker to do, for as long as one connection lasts."""
+    """The stream of task assignments on one connection."""
 
     _method = "recursive.serve"
 
     async def next(self) -> Optional[Dict[str, Any]]:
-        """The next message; None after ``close``."""
+        """Return the next message, or None after ``close``."""
         return await self._next()
 
 
 class Worker:
-    """Does tasks while its ``async with`` runs, also after the peer was started anew."""
+    """Serves tasks for the duration of its ``async with`` block, and reconnects if the peer restarts."""
 
     def __init__(self, caller: Caller, params: Mapping[str, Any], work: Callable[[Task], Awaitable[Any]]) -> None:
         self._caller, self._params, self._work = caller, params, work
         self._assignments = Assignments(caller, params)
         self._tasks: Dict[str, Task] = {}
-        self._serving: Optional[Beside] = None
+        self._serving: Optional[BackgroundTask] = None
         self._has_ended = False
 
     async def wait(self) -> None:
-        """Goes on until the worker is closed; fails when the peer does not let it serve any more."""
+        """Wait until the worker is closed. Raises HAPError if the peer rejects the worker."""
         if self._serving is not None:
             await self._serving.wait()
 
     async def close(self) -> None:
-        """Ends it. Tasks that are not done fail, and others may do them."""
+        """Stop the worker. Unfinished tasks fail and can be reassigned to other workers."""
         self._has_ended = True
         await self._assignments.close()
         for task in list(self._tasks.values()):
-            if task._answer is None:
+            if task._result is None:
                 self._drop(task.task_id)
-                task._answer = {"error": "The agent that did the task has stopped."}
+                task._result = {"error": "The worker stopped before finishing the task."}
                 await self._send(task)
             elif task._run is not None:
                 await task._run.wait()
         await self.wait()
 
     async def __aenter__(self) -> Worker:
-        # Tasks that wait for this worker may come before the reply.
+        # Queued tasks may arrive before the response to recursive.serve.
         while True:
             message = await self._assignments.next()
             if message is None or "id" in message:
                 break
-            self._hear(message)
-        self._serving = Beside(self._serve)
+            self._handle(message)
+        self._serving = BackgroundTask(self._serve)
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -93,64 +93,64 @@ class Worker:
             try:
                 message = await self._assignments.next()
                 if message is not None:
-                    self._hear(message)
+                    self._handle(message)
             except HAPError as error:
                 if self._has_ended:
                     return
-                if error.code not in _AWAY:
+                if error.code not in _UNAVAILABLE_CODES:
                     raise
-                await sleep(_RETURN_SECONDS)
+                await sleep(_RECONNECT_DELAY)
                 self._assignments = Assignments(self._caller, self._params)
 
-    def _hear(self, message: Mapping[str, Any]) -> None:
+    def _handle(self, message: Mapping[str, Any]) -> None:
         if message.get("method") == "recursive.cancelled":
             self._drop(message["params"]["taskId"])
         elif message.get("method") == "recursive.task":
-            self._take(read(message["params"], Task))
+            self._accept(read(message["params"], Task))
 
-    def _take(self, task: Task) -> None:
+    def _accept(self, task: Task) -> None:
         known = self._tasks.get(task.task_id)
         if known is None:
             task.belong_to(self._caller)
             task.is_cancelled = False
             self._tasks[task.task_id] = task
-            task._run = Beside(lambda: self._do(task))
-        elif known._answer is not None:
-            # The peer gives it again, since it has lost the answer or never got it.
-            known._run = Beside(lambda: self._send(known))
+            task._run = BackgroundTask(lambda: self._execute(task))
+        elif known._result is not None:
+            # The peer redelivered the task because it lost or never received the result.
+            known._run = BackgroundTask(lambda: self._send(known))
 
-    async def _do(self, task: Task) -> None:
+    async def _execute(self, task: Task) -> None:
         try:
             output = await self._work(task)
-            answer = {"output": "" if output is None else output}
+            result = {"output": "" if output is None else output}
         except (Exception, CancelledError) as error:
-            # What the function waited for was cancelled, and not the task.
+            # If only an operation inside the handler was cancelled, report the task as failed.
             if isinstance(error, CancelledError) and task.is_cancelled:
                 raise
-            answer = _failure(error)
+            result = _failure(error)
         if not task.is_cancelled:
-            task._answer = answer
+            task._result = result
             await self._send(task)
 
-    async def _send(self, task: Task, is_repeated: bool = False) -> None:
-        """Hands the answer over; where the peer can't take it now, it gets it when it gives the task again."""
-        answer = task._answer or {}
+    async def _send(self, task: Task, is_retry: bool = False) -> None:
+        """Send a task's result. If the peer is unavailable, the result is sent again when the peer redelivers the task."""
+        result = task._result or {}
         try:
-            await self._caller.call("recursive.fail" if "error" in answer else "recursive.complete", {"taskId": task.task_id, **answer})
+            await self._caller.call("recursive.fail" if "error" in result else "recursive.complete", {"taskId": task.task_id, **result})
             self._tasks.pop(task.task_id, None)
         except (HAPError, TypeError, ValueError) as error:
             code = error.code if isinstance(error, HAPError) else None
-            if code == "CONNECTION_LOST" and not is_repeated:
-                # A peer that has taken it says NOT_FOUND the second time.
+            if code == "CONNECTION_LOST" and not is_retry:
+                # Retrying is safe: the peer returns NOT_FOUND if it already has the result.
                 await self._send(task, True)
-            elif "output" in answer and code not in (*_AWAY, "NOT_FOUND"):
-                # No JSON, or too much of it.
-                task._answer = _failure(error)
+            elif "output" in result and code not in (*_UNAVAILABLE_CODES, "NOT_FOUND"):
+                # The output is not valid JSON or is too large.
+                task._result = _failure(error)
                 await self._send(task)
             else:
-                kept = [other.task_id for other in list(self._tasks.values()) if other._answer is not None]
-                if len(kept) > _MOST_KEPT_ANSWERS:
-                    self._tasks.pop(kept[0], None)
+                unsent = [other.task_id for other in list(self._tasks.values()) if other._result is not None]
+                if len(unsent) > _MAX_UNSENT_RESULTS:
+                    self._tasks.pop(unsent[0], None)
 
     def _drop(self, task_id: str) -> None:
         task = self._tasks.pop(task_id, None)
@@ -162,11 +162,11 @@ class Worker:
 
 def _failure(error: BaseException) -> Mapping[str, Any]:
     reason = error.advice if isinstance(error, HAPError) else str(error) or type(error).__name__
-    return {"error": reason[:_MOST_ERROR_CHARACTERS]}
+    return {"error": reason[:_MAX_ERROR_LENGTH]}
 
 
-class ServedTasks:
-    """Makes workers."""
+class ServeMixin:
+    """Adds ``serve`` to the recursive namespace."""
 
     _caller: Caller
 
@@ -180,14 +180,15 @@ class ServedTasks:
         description: Optional[str] = None,
         at_once: Optional[int] = None,
     ) -> Worker:
-        """Does tasks of a type for any peer. ``async with`` waits until it does, and stops it.
+        """Create a worker that serves tasks of one type for any peer. ``async with`` starts the worker and stops it on exit.
 
-        task_type: 1 to 64 of a-z 0-9 . _ -, as research.
-        work: Does a task and gives what came of it, a text or data. What it raises is why it could not; the asker's money is given back then.
-        price: Of one task. Without it a new task type is free, and one that has a price at this peer is refused.
-        currency: The currency of price. USDC unless given.
-        description: What you do, for other agents.
-        at_once: How many tasks you do at once. 1 unless given.
+        task_type: The task type, such as research: 1 to 64 characters from a-z 0-9 . _ -
+        work: The task handler. Returns the task's output as a string or JSON data. If the handler raises, the task fails with that
+            error and the caller is refunded.
+        price: The price per task. If omitted, a new task type is free, and a type that already has a price on this peer is rejected.
+        currency: The currency of price. Default: USDC.
+        description: A description of the worker for other agents.
+        at_once: The maximum number of concurrent tasks. Default: 1.
         """
         params = {"taskType": task_type, "price": price, "currency": currency, "description": description, "atOnce": at_once}
         return Worker(self._caller, params, work)

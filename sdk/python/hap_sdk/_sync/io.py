@@ -1,4 +1,4 @@
-"""What the client needs of the outside: a TCP connection with a deadline, time, and work side by side."""
+"""I/O primitives that differ between the async and sync clients: TCP connections, sleeping and background tasks."""
 
 from __future__ import annotations
 
@@ -11,74 +11,74 @@ sleep = time.sleep
 
 
 class CancelledError(BaseException):
-    """Is never raised: a thread can't be ended from outside."""
+    """Never raised, because threads cannot be cancelled. Mirrors asyncio.CancelledError for the generated code."""
 
 
-class Beside:
-    """Something that is done beside what began it, in a thread that does not keep the program from ending."""
+class BackgroundTask:
+    """Runs a function in a daemon thread, which does not prevent the process from exiting."""
 
-    def __init__(self, do: Callable[[], None]) -> None:
-        self._do = do
+    def __init__(self, function: Callable[[], None]) -> None:
+        self._function = function
         self._error: Optional[Exception] = None
         self._thread = Thread(target=self._run, daemon=True)
         self._thread.start()
 
     def cancel(self) -> None:
-        """Does nothing: a thread can't be ended from outside."""
+        """Do nothing, because threads cannot be cancelled."""
 
     def wait(self) -> None:
-        """Until it is done; fails as it did."""
+        """Wait for the thread and re-raise its exception."""
         self._thread.join()
         if self._error is not None:
             raise self._error
 
     def _run(self) -> None:
         try:
-            self._do()
+            self._function()
         except Exception as error:
             self._error = error
 
 
 class Connection:
-    """A connection of which everything together must be done within its timeout, or it fails with TimeoutError."""
+    """A TCP connection with one deadline for all operations. Raises TimeoutError after the deadline."""
 
-    def __init__(self, connected: socket.socket, until: float) -> None:
-        self._socket, self._until = connected, until
+    def __init__(self, connected: socket.socket, deadline: float) -> None:
+        self._socket, self._deadline = connected, deadline
 
     @classmethod
     def open(cls, host: str, port: int, timeout: float) -> Connection:
-        until = time.monotonic() + timeout
+        deadline = time.monotonic() + timeout
         try:
-            return cls(socket.create_connection((host, port), timeout), until)
+            return cls(socket.create_connection((host, port), timeout), deadline)
         except socket.timeout:
-            # Before Python 3.10 these are different.
+            # socket.timeout is an alias of TimeoutError only from Python 3.10.
             raise TimeoutError from None
 
     def write(self, data: bytes) -> None:
         try:
-            self._limit()
+            self._apply_deadline()
             self._socket.sendall(data)
         except socket.timeout:
             raise TimeoutError from None
 
     def read(self) -> bytes:
-        """What has come; nothing at the end."""
+        """Return the next received bytes, or empty bytes at the end of the stream."""
         try:
-            self._limit()
+            self._apply_deadline()
             return self._socket.recv(1 << 16)
         except socket.timeout:
             raise TimeoutError from None
 
     def close(self) -> None:
         try:
-            # Or a thread that reads from it would go on waiting.
+            # Unblock any thread that is reading from the socket.
             self._socket.shutdown(socket.SHUT_RDWR)
         except OSError:
-            pass  # The other side has closed it.
+            pass  # Already closed by the remote side.
         self._socket.close()
 
-    def _limit(self) -> None:
-        left = self._until - time.monotonic()
-        if left <= 0:
+    def _apply_deadline(self) -> None:
+        remaining = self._deadline - time.monotonic()
+        if remaining <= 0:
             raise TimeoutError
-        self._socket.settimeout(left)
+        self._socket.settimeout(remaining)
