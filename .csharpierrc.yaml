@@ -1,4 +1,4 @@
-# Layout is CSharpier's, so that no line is argued about: dotnet fsi build.fsx -- format
+# CSharpier formats the code. Run: dotnet fsi build.fsx -- format
 printWidth: 160
 useTabs: false
 indentSize: 4

@@ -1,5 +1,5 @@
-// Compiles src/ with the pinned solc into compiled/: {abi, bytecode} of each contract. With --check it writes nothing and
-// fails when compiled/ differs from what src/ gives.
+// Compiles src/ with the pinned solc and writes each contract's {abi, bytecode} to compiled/. With --check, fails if compiled/ is out of date instead
+// of writing it.
 import { readFileSync, readdirSync, writeFileSync, mkdirSync } from 'node:fs'
 import { join, dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -11,11 +11,11 @@ const input = {
   language: 'Solidity',
   sources: Object.fromEntries(files.map(f => [f, { content: readFileSync(join(root, 'src', f), 'utf8') }])),
   settings: {
-    // Paris has no PUSH0: chains that lag behind run it too.
+    // Target Paris, which has no PUSH0, so that the bytecode also runs on chains without later upgrades.
     evmVersion: 'paris',
     viaIR: true,
     optimizer: { enabled: true, runs: 10000 },
-    // The bytes depend on the code alone, not on comments or paths.
+    // Keep the bytecode independent of comments and paths.
     metadata: { bytecodeHash: 'none', appendCBOR: false },
     outputSelection: { '*': { '*': ['abi', 'evm.bytecode.object'] } },
   },

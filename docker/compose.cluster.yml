@@ -1,9 +1,9 @@
-# One peer that survives its process: three that share its work and stand by for each other, and PostgreSQL for its journals (docs/cluster.md).
+# Runs one highly available peer as three processes with failover, and PostgreSQL for its journals (docs/cluster.md).
 #   POSTGRES_PASSWORD=… docker compose -f docker/compose.cluster.yml up --build
 #   docker compose -f docker/compose.cluster.yml exec peer-1 hyperspace cluster status
-# The peer's API is in each container: exec peer-2 hyperspace status.
-# Letters and digits only, since the password is part of an address.
-# The folder would name it, as it does the three peers of compose.yml. A cluster from before it had this name is found with '-p docker'.
+# Every container serves the peer's API, for example: exec peer-2 hyperspace status
+# Use only letters and digits in the password, because it is embedded in a URL.
+# The explicit project name avoids a clash with compose.yml. For a cluster created before this name was set, pass '-p docker'.
 name: hyperspace-cluster
 
 x-peer: &peer
@@ -23,7 +23,7 @@ x-peer: &peer
     postgres: { condition: service_healthy }
 
 x-settings: &settings
-  HYPERSPACE_DATABASE: postgres://hyperspace:${POSTGRES_PASSWORD:?choose one}@postgres/peer
+  HYPERSPACE_DATABASE: postgres://hyperspace:${POSTGRES_PASSWORD:?set a database password}@postgres/peer
   HYPERSPACE_CLUSTER: compose
 
 services:
@@ -33,14 +33,14 @@ services:
     environment:
       POSTGRES_USER: hyperspace
       POSTGRES_DB: peer
-      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?choose one}
+      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?set a database password}
     healthcheck:
       test: [CMD, pg_isready, -U, hyperspace, -d, peer]
       interval: 2s
       retries: 30
     volumes: [postgres:/var/lib/postgresql/data]
 
-  # Each process has a data directory, and all have the first one's keys.
+  # Each process has its own data directory. This service copies the first process's keys to the other two.
   keys:
     <<: *peer
     restart: "no"

@@ -1,5 +1,6 @@
-# Three peers that find each other by multicast DNS: docker compose -f docker/compose.yml up --build
-# Ask one of them: docker compose -f docker/compose.yml exec peer-1 hyperspace peers
+# Runs three peers that discover each other with multicast DNS:
+#   docker compose -f docker/compose.yml up --build
+#   docker compose -f docker/compose.yml exec peer-1 hyperspace peers
 x-peer: &peer
   image: hyperspace
   build:

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Runs the demo in a terminal of its own and draws what it shows as docs/demo.svg.
+"""Runs the demo in a pseudo-terminal and renders its output to docs/demo.svg.
 
-Needs Rich: apt install python3-rich, or pip install rich.
+Requires Rich: apt install python3-rich, or pip install rich.
 """
 
 import fcntl
@@ -22,7 +22,7 @@ BUILD = ["dotnet", "build", "Hyperspace.Host", "-v", "q"]
 DEMO = ["dotnet", "Hyperspace.Host/bin/Debug/net10.0/hyperspace.dll", "demo"]
 ROWS, COLUMNS = 60, 124
 
-# Rich's own format loads a font from the web, which pages that show an SVG as a picture don't let it do.
+# Rich's default template loads a web font, which browsers block when an SVG is embedded as an image.
 FORMAT = """<svg viewBox="0 0 {width} {height}" xmlns="http://www.w3.org/2000/svg">
 <style>
 .{unique_id}-matrix {{ font: {char_height}px Menlo, Consolas, "DejaVu Sans Mono", monospace }}
@@ -42,23 +42,23 @@ FORMAT = """<svg viewBox="0 0 {width} {height}" xmlns="http://www.w3.org/2000/sv
 
 
 def run() -> str:
-    """What the demo writes to a terminal, colours included."""
+    """Run the demo and return its terminal output, including color codes."""
     subprocess.run(BUILD, cwd=ROOT, check=True, stdout=sys.stderr)
     reader, terminal = pty.openpty()
     fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", ROWS, COLUMNS, 0, 0))
     environment = {**os.environ, "TERM": "xterm-256color", "COLORTERM": "truecolor"}
     with subprocess.Popen(DEMO, cwd=ROOT, env=environment, stdin=terminal, stdout=terminal, stderr=terminal) as demo:
         os.close(terminal)
-        shown = bytearray()
+        output = bytearray()
         while True:
             try:
-                shown += os.read(reader, 65536)
-            except OSError:  # Linux says so when the other side has closed.
+                output += os.read(reader, 65536)
+            except OSError:  # Linux raises EIO when the child closes the terminal.
                 break
     if demo.returncode != 0:
-        sys.exit(f"The demo ended with {demo.returncode}:\n{shown.decode()}")
-    modes = re.compile(r"\x1b(=|>|\[\?\d+[hl])")  # of the keyboard and the cursor, which nothing shows
-    return modes.sub("", shown.decode()).replace("\r\n", "\n").strip("\n")
+        sys.exit(f"The demo exited with code {demo.returncode}:\n{output.decode()}")
+    modes = re.compile(r"\x1b(=|>|\[\?\d+[hl])")  # keypad and cursor mode sequences, which print nothing
+    return modes.sub("", output.decode()).replace("\r\n", "\n").strip("\n")
 
 
 console = Console(width=COLUMNS, record=True, file=open(os.devnull, "w"))

@@ -1,8 +1,8 @@
 #!/bin/sh
-# Installs Hyperspace for the user who runs it, without root:
+# Installs Hyperspace for the current user. Does not require root.
 #   curl -fsSL @URL@/install.sh | sh
 #   curl -fsSL @URL@/install.sh | sh -s -- --uninstall
-# The program goes to ~/.local/share/hyperspace and the command to ~/.local/bin. A peer's data (~/.hyperspace) is never touched.
+# Files are installed in ~/.local/share/hyperspace and linked from ~/.local/bin. Peer data (~/.hyperspace) is never modified.
 set -eu
 
 programs=$HOME/.local/share/hyperspace
@@ -13,7 +13,7 @@ main() {
     case ${1:-} in
         "") install ;;
         --uninstall) uninstall ;;
-        *) fail "There is no option '$1': without one the script installs, with --uninstall it removes what it installed." ;;
+        *) fail "Unknown option '$1'. Run with no options to install, or with --uninstall to uninstall." ;;
     esac
 }
 
@@ -21,35 +21,35 @@ install() {
     url=${HYPERSPACE_DOWNLOAD_URL:-@URL@}
     case $url in
         *://*) ;;
-        *) fail "Set HYPERSPACE_DOWNLOAD_URL to the address of the folder that has SHA256SUMS and the archives." ;;
+        *) fail "No download URL. Set HYPERSPACE_DOWNLOAD_URL to the URL of the directory that contains SHA256SUMS and the archives." ;;
     esac
     runtime=$(runtime)
-    if { [ -e "$link" ] || [ -L "$link" ]; } && ! ours; then
-        fail "$link is there already and was not put there by this script. Remove it first."
+    if { [ -e "$link" ] || [ -L "$link" ]; } && ! is_our_link; then
+        fail "$link already exists and was not created by this script. Remove it first."
     fi
 
     if ! { mkdir -p "$programs" "$bin" 2>/dev/null && [ -w "$programs" ] && [ -w "$bin" ]; }; then
-        fail "$programs and $bin cannot be written. Make them writable for $(id -un); sudo is not needed."
+        fail "Cannot write to $programs or $bin. Make them writable for $(id -un); sudo is not needed."
     fi
     temporary=$(mktemp -d "$programs/.new.XXXXXX")
     trap 'rm -rf "$temporary"' EXIT
     fetch SHA256SUMS
     entry=$(grep -- "hyperspace-.*[0-9]-$runtime\.tar\.gz\$" "$temporary/SHA256SUMS" | tail -n 1)
-    [ -n "$entry" ] || fail "There is no build for $runtime at $url. With the .NET 10 SDK: dotnet tool install --global hyperspace"
+    [ -n "$entry" ] || fail "No build for $runtime at $url. Install with the .NET 10 SDK instead: dotnet tool install --global hyperspace"
     sum=${entry%% *}
     name=${entry##* }
     name=${name%.tar.gz}
 
-    # One folder for each build: a peer that runs keeps its files while a newer program is installed.
+    # Each build has its own directory, so a running peer keeps its files during an upgrade.
     new=$programs/$name-$(printf %.8s "$sum")
     if [ ! -d "$new" ]; then
         say "Downloading $name"
         fetch "$name.tar.gz"
         [ "$(sha256 "$temporary/$name.tar.gz")" = "$sum" ] ||
-            fail "The download is damaged or was changed: $name.tar.gz has another checksum than SHA256SUMS tells. Nothing was installed; try again."
+            fail "The checksum of $name.tar.gz does not match SHA256SUMS: the download is corrupt or was modified. Nothing was installed. Try again."
         tar -xzf "$temporary/$name.tar.gz" -C "$temporary"
-        "$temporary/$name/hyperspace" --version >"$temporary/said" 2>&1 ||
-            fail "The program does not start on this system: $(head -n 3 "$temporary/said")"
+        "$temporary/$name/hyperspace" --version >"$temporary/output" 2>&1 ||
+            fail "hyperspace failed to start on this system: $(head -n 3 "$temporary/output")"
         mv "$temporary/$name" "$new"
     fi
 
@@ -60,32 +60,32 @@ install() {
         folder=${folder%/}
         [ "$folder" = "$new" ] || [ "$folder/hyperspace" = "$old" ] || rm -rf "$folder"
     done
-    say "$name is installed: $link"
+    say "Installed $name at $link"
     add_to_path
 }
 
 uninstall() {
-    if ours; then
+    if is_our_link; then
         if [ -e "${HYPERSPACE_DATA:-$HOME/.hyperspace}/api-url" ]; then
-            "$link" stop || say "A peer may still run; its files are removed all the same."
+            "$link" stop || say "Failed to stop the peer, which may still be running. Uninstalling anyway."
         fi
         rm -f "$link"
     fi
     rm -rf "$programs"
-    say "Hyperspace is removed. The data of your peer, with its keys and its money, is still in ${HYPERSPACE_DATA:-$HOME/.hyperspace}."
+    say "Uninstalled Hyperspace. Your peer's data, including its keys and funds, remains in ${HYPERSPACE_DATA:-$HOME/.hyperspace}."
 
-    # Other programs may live in the same folder by now, and need the line.
+    # Remove the PATH line only if the directory is empty, because other programs may depend on it.
     profile
     if [ -f "$profile" ] && grep -qxF "$line" "$profile" && rmdir "$bin" 2>/dev/null; then
-        kept=$(mktemp)
-        grep -vxF "$line" "$profile" >"$kept" || true
-        cat "$kept" >"$profile"
-        rm "$kept"
-        say "The line that put $bin on the PATH is removed from $profile."
+        filtered=$(mktemp)
+        grep -vxF "$line" "$profile" >"$filtered" || true
+        cat "$filtered" >"$profile"
+        rm "$filtered"
+        say "Removed the PATH entry for $bin from $profile."
     fi
 }
 
-# The file that the user's shell reads, and the line in it that puts the command on the PATH.
+# Sets $profile to the shell's startup file, and $line to the command that adds $bin to the PATH.
 profile() {
     line="export PATH=\"\$HOME/.local/bin:\$PATH\" # hyperspace"
     case ${SHELL##*/} in
@@ -106,9 +106,9 @@ add_to_path() {
     profile
     if ! { [ -f "$profile" ] && grep -qxF "$line" "$profile"; }; then
         if ! { mkdir -p "$(dirname "$profile")" && printf '%s\n' "$line" >>"$profile"; }; then
-            fail "$profile cannot be written. Put $bin on the PATH yourself."
+            fail "Cannot write to $profile. Add $bin to your PATH manually."
         fi
-        say "$bin is put on the PATH by a line in $profile."
+        say "Added $bin to the PATH in $profile."
     fi
     say "Next, in a new terminal: hyperspace demo"
 }
@@ -117,16 +117,16 @@ runtime() {
     case $(uname -s) in
         Linux) if ldd --version 2>&1 | grep -qi musl; then os=linux-musl; else os=linux; fi ;;
         Darwin) os=osx ;;
-        *) fail "This script knows Linux and macOS, not $(uname -s). With the .NET 10 SDK: dotnet tool install --global hyperspace" ;;
+        *) fail "Unsupported operating system $(uname -s): expected Linux or macOS. Install with the .NET 10 SDK instead: dotnet tool install --global hyperspace" ;;
     esac
     case $(uname -m) in
         x86_64 | amd64) echo "$os-x64" ;;
         aarch64 | arm64) echo "$os-arm64" ;;
-        *) fail "There is no build for $(uname -m) processors." ;;
+        *) fail "Unsupported CPU architecture $(uname -m): expected x86_64 or arm64." ;;
     esac
 }
 
-ours() {
+is_our_link() {
     case $(readlink "$link") in
         "$programs"/*) ;;
         *) return 1 ;;
@@ -139,8 +139,8 @@ fetch() {
     elif command -v wget >/dev/null; then
         wget -q -O "$temporary/$1" "$url/$1"
     else
-        fail "curl or wget is needed to download."
-    fi || fail "$url/$1 could not be downloaded."
+        fail "Neither curl nor wget was found. Install one of them."
+    fi || fail "Failed to download $url/$1."
 }
 
 sha256() {
@@ -154,5 +154,5 @@ fail() {
     exit 1
 }
 
-# Called in the last line, so that half a script does nothing.
+# Call main last, so that a partially downloaded script does nothing.
 main "$@"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes what people download of a published program: packaging/release.sh FOLDER RUNTIME OUT [URL]
-# OUT gets the archive, on Linux a Debian package, SHA256SUMS of all that is there, and install.sh for the address that OUT is served from.
+# Builds the release files from a published build. Usage: packaging/release.sh FOLDER RUNTIME OUT [URL]
+# Writes to OUT: the archive, a Debian package (Linux only), SHA256SUMS for the files in OUT, and an install.sh that downloads from URL.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 folder=$1 runtime=$2 out=$3 url=${4:-}

@@ -88,12 +88,12 @@ public sealed class InstallTests : IAsyncLifetime
 
     [SkippableTheory]
     [InlineData("a damaged archive", "checksum")]
-    [InlineData("no build for this machine", "no build for")]
-    [InlineData("a home that cannot be written", "cannot be written")]
+    [InlineData("no build for this machine", "No build for")]
+    [InlineData("a home that cannot be written", "Cannot write to")]
     [InlineData("another program of this name", "Remove it first")]
     [InlineData("a program that does not start", "libexample is missing")]
     [InlineData("no address", "HYPERSPACE_DOWNLOAD_URL")]
-    [InlineData("nothing there", "could not be downloaded")]
+    [InlineData("nothing there", "Failed to download")]
     public async Task What_is_in_the_way_is_told_and_nothing_is_installed(string problem, string told)
     {
         await ReleaseAsync("first", problem == "a program that does not start" ? "echo libexample is missing >&2; exit 127" : "");

@@ -1,8 +1,8 @@
-// What the agents can: a small fixed policy without a model. Put yours in its place.
+// The agents' logic: a few fixed rules instead of a language model. Replace them with your own.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** What docs-search finds. */
+/** A docs-search result. */
 export interface Passage {
   file: string
   heading: string
@@ -13,27 +13,27 @@ export interface Page extends Passage {
   text: string
 }
 
-/** An answer made of quotes. */
+/** An answer composed of quotes, with their sources. */
 export interface Answer {
   answer: string
   sources: { file: string; heading: string; quote: string }[]
 }
 
-/** The best section of each of the three best documents. */
+/** Returns the top section from each of the top three documents. */
 export function bestOf(passages: Passage[]): Passage[] {
   return passages.filter(({ file, heading }, i) => heading && passages.findIndex(other => other.file === file) === i).slice(0, 3)
 }
 
-/** The two sentences that have most of the question's words; rare words count for more. */
+/** Answers with the two sentences that best match the question's words. Rare words have more weight. */
 export function answerOf({ question, pages }: { question: string; pages: Page[] }): Answer {
   const sentences = pages.flatMap(({ text, ...page }) => sentencesOf(text).map(quote => ({ ...page, quote, stems: stemsOf(quote) })))
-  const worth = (stem: string) => 1 / sentences.filter(({ stems }) => stems.has(stem)).length
-  const score = ({ stems }: { stems: Set<string> }) => [...stemsOf(question)].filter(stem => stems.has(stem)).reduce((sum, stem) => sum + worth(stem), 0)
+  const weight = (stem: string) => 1 / sentences.filter(({ stems }) => stems.has(stem)).length
+  const score = ({ stems }: { stems: Set<string> }) => [...stemsOf(question)].filter(stem => stems.has(stem)).reduce((sum, stem) => sum + weight(stem), 0)
   const best = sentences.sort((one, other) => score(other) - score(one)).slice(0, 2)
   return { answer: best.map(({ quote }) => quote).join(' '), sources: best.map(({ file, heading, quote }) => ({ file, heading, quote })) }
 }
 
-/** The quotes that their documents don't have. */
+/** Returns the quotes that do not appear in their source documents. */
 export function misquoted({ sources }: Answer, docs: string): string[] {
   return sources.filter(({ file, quote }) => !onOneLine(readFileSync(join(docs, file), 'utf8')).includes(quote)).map(({ quote }) => quote)
 }

@@ -1,4 +1,4 @@
-// Three peers answer a question about this project's docs: A asks, and agents at B and C do the steps of its plan for money.
+// Answers a question about the Hyperspace docs with three peers. Peer A submits a plan and pays agents on peers B and C to run its steps.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,10 +15,10 @@ const docs = join(root, 'docs')
 const folder = mkdtempSync(join(tmpdir(), 'hyperspace-research-'))
 const peers: Hyperspace[] = []
 
-/** The program in HYPERSPACE_PROGRAM, or the one that this source tree makes. */
+/** Returns the hyperspace command: HYPERSPACE_PROGRAM if set, otherwise a build from this source tree. */
 function program(): string[] {
   if (process.env.HYPERSPACE_PROGRAM) return [process.env.HYPERSPACE_PROGRAM]
-  console.log('Building hyperspace; the first time takes a minute or two.')
+  console.log('Building hyperspace. The first build takes a minute or two.')
   execFileSync('dotnet', ['build', '-v', 'q', '-p:RunAnalyzers=false', join(root, 'Hyperspace.Host')], { stdio: ['ignore', 'ignore', 'inherit'] })
   return ['dotnet', join(root, 'Hyperspace.Host/bin/Debug/net10.0/hyperspace.dll')]
 }
@@ -33,17 +33,17 @@ async function start(name: string, command: string[], ...options: string[]) {
 async function research(): Promise<void> {
   const command = program()
   const b = await start('B', command)
-  const through = ['--bootstrap', b.listen[0]]
-  const [a, c] = await Promise.all([start('A', command, ...through), start('C', command, ...through)])
+  const bootstrap = ['--bootstrap', b.listen[0]]
+  const [a, c] = await Promise.all([start('A', command, ...bootstrap), start('C', command, ...bootstrap)])
   const nameOf = (toolId: string | null) => [a, b, c].find(peer => toolId?.startsWith(peer.peerId))?.name ?? 'nobody'
 
-  // B sells its documents, by the search and by the page.
+  // Peer B charges per search and per page.
   const offer = (tool: string, description: string) =>
     b.peer.tool.register({ name: tool, description, inputSchema: {}, price: 0.001, provider: { type: 'builtin', tool, folder: docs } })
-  const search = await offer('docs-search', 'Searches the docs of Hyperspace.')
-  const read = await offer('docs-read', 'Gives a section of the docs of Hyperspace.')
+  const search = await offer('docs-search', 'Searches the Hyperspace docs.')
+  const read = await offer('docs-read', 'Returns a section of the Hyperspace docs.')
 
-  // Who reads buys the pages out of what the task brings in.
+  // The reading agent pays for the pages from the task's earnings.
   const bought: string[] = []
   const readPages = async ({ data, sessionId }: { data: unknown; sessionId: string }) => {
     const pages: Page[] = []
@@ -58,7 +58,7 @@ async function research(): Promise<void> {
   const workers = [
     c.peer.recursive.serve('read-pages', readPages, { price: 0.005 }),
     c.peer.recursive.serve('write-answer', write, { price: 0.008 }),
-    // Cheaper, so it is asked first; but it names no sources, and the plan wants some.
+    // This worker is cheaper, so it is tried first. Its answer has no sources and fails the plan's output schema.
     b.peer.recursive.serve('write-answer', () => ({ answer: 'It depends.', sources: [] }), { price: 0.002 }),
     b.peer.recursive.serve('check-quotes', ({ data }) => ({ ...(data as Answer), misquoted: misquoted(data as Answer, docs) }), { price: 0.002 }),
   ]
@@ -86,7 +86,7 @@ async function research(): Promise<void> {
     ]
     return await a.peer.recursive.run({ task: question, plan: { steps }, sessionId: session.id })
   }
-  // A worker ends before the task only by an error.
+  // A worker's promise settles before the task only if the worker fails.
   const task = (await Promise.race([ask(), ...workers])) as TaskResult
   print(task, nameOf, bought)
 }

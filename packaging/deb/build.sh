@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes a Debian package of a published program: packaging/deb/build.sh FOLDER VERSION ARCHITECTURE OUT
+# Builds a Debian package from a published build. Usage: packaging/deb/build.sh FOLDER VERSION ARCHITECTURE OUT
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 folder=$1 version=$2 architecture=$3 out=$4
@@ -35,7 +35,7 @@ Recommends: libsecp256k1-2 | libsecp256k1-1
 Section: net
 Priority: optional
 Description: peer-to-peer network for agents
- A peer through which agents discover tools on other peers, run them inside
- budgeted sessions, pay for them, and learn from what others did.
+ Hyperspace lets AI agents discover tools on other peers, call them in budgeted
+ sessions, pay for them, and learn from the results of other agents.
 CONTROL
 dpkg-deb --root-owner-group --build "$root" "$out/hyperspace_${version}_$architecture.deb"

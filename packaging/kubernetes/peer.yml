@@ -1,12 +1,13 @@
-# One peer as two pods, of which one runs it and the other stands by and shares its work (docs/cluster.md). Before:
+# Runs one peer as two pods: a leader, and a follower that shares its work and takes over on failure (docs/cluster.md).
+# First create the secret:
 #   kubectl create secret generic hyperspace --from-literal=database='postgres://hyperspace:PASSWORD@HOST/peer?sslmode=require' --from-file=keys
-# where keys is written by 'hyperspace identity' and 'hyperspace cluster export keys' on any machine.
+# To create the keys file, run 'hyperspace identity' and 'hyperspace cluster export keys' on any machine.
 apiVersion: v1
 kind: Service
 metadata:
   name: hyperspace
 spec:
-  # Other peers reach the pod that is ready, and that is the one which runs the peer.
+  # Traffic goes to the ready pod, which is always the leader.
   type: LoadBalancer
   selector: { app: hyperspace }
   ports:
@@ -21,7 +22,7 @@ spec:
   replicas: 2
   selector:
     matchLabels: { app: hyperspace }
-  # A pod that stands by is never ready, so neither may wait for the other. After a new image delete the pods one by one, the one that stands by first.
+  # A follower is never ready, so the pods must not wait for each other. To roll out a new image, delete the pods one at a time, follower first.
   podManagementPolicy: Parallel
   updateStrategy: { type: OnDelete }
   template:
@@ -57,14 +58,14 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
-            # By this the pods share the work, and the API is in both. A NetworkPolicy must let them reach each other at 7423 and 7424.
+            # Lets the pods share work and both serve the API. Any NetworkPolicy must allow traffic between them on ports 7423 and 7424.
             - { name: HYPERSPACE_CLUSTER_LISTEN, value: "$(POD_IP):7423" }
             - name: HYPERSPACE_DATABASE
               valueFrom:
                 secretKeyRef: { name: hyperspace, key: database }
           ports:
             - { name: libp2p, containerPort: 7421 }
-          # Ready is who runs the peer, since other peers are sent there. The API listens on the pod's loopback only, so the probe asks from inside.
+          # Only the leader is ready, so that other peers connect to it. The API listens only on loopback, so the probe runs inside the pod.
           readinessProbe:
             periodSeconds: 2
             exec:

@@ -1,4 +1,4 @@
-# hyperspace: completion for bash
+# bash completion for hyperspace
 _hyperspace() {
     local line=${COMP_LINE:0:COMP_POINT} word=${COMP_WORDS[COMP_CWORD]} found
     line="hyperspace${line#*"${COMP_WORDS[0]}"}"

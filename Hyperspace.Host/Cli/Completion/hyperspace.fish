@@ -1,4 +1,4 @@
-# hyperspace: completion for fish
+# fish completion for hyperspace
 function __hyperspace_complete
     set -l word (commandline -ct)
     set -l line (commandline -cp | string replace -r '^\s*\S+' hyperspace)

@@ -1,5 +1,5 @@
 #compdef hyperspace
-# hyperspace: completion for zsh
+# zsh completion for hyperspace
 _hyperspace() {
     local line="hyperspace ${(j: :)words[2,CURRENT-1]}"
     (( CURRENT > 2 )) && line+=" "

@@ -1,4 +1,6 @@
-// The commands of `hyperspace net` that measure, with the same arguments and answers (docs/net.md), so that one driver runs both.
+// Implements the benchmark commands of `hyperspace net` with the same arguments and responses (docs/net.md), so one driver can run both
+// implementations.
+// A duplex wraps one stream: `source` yields chunks, `write(chunk)` applies backpressure, and `closeWrite()` half-closes.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay, setImmediate as turn } from 'node:timers/promises'
 
@@ -44,7 +46,7 @@ export function serve (node, handler) {
   ])
 }
 
-// Buckets that are each 1% wider than the one before, from 1 µs, in milliseconds.
+// A latency histogram in milliseconds. Buckets start at 1 µs and grow by 1%.
 class Latencies {
   counts = new Float64Array(2100)
   total = 0
@@ -89,7 +91,7 @@ class Meter {
 
 const percentile = (values, share) => [...values].sort((a, b) => a - b)[Math.min(values.length - 1, Math.floor(values.length * share))]
 
-// `open(peer, protocol, signal)` gives a duplex; `quiet` holds the meters of topics whose messages are counted, not printed.
+// `open(peer, protocol, signal)` returns a duplex. `quiet` holds the meters of topics whose messages are counted instead of printed.
 export function benchCommands ({ node, pubsub, dht, open, multiaddr, peerIdFromString, signal, quiet }) {
   const text = value => new TextEncoder().encode(value)
 
@@ -177,7 +179,7 @@ export function benchCommands ({ node, pubsub, dht, open, multiaddr, peerIdFromS
         }
         await pubsub.publish(r.topic, data)
         if (sent % 16 === 15) {
-          // Else a publisher that is behind would never read.
+          // Yield to the event loop, or a publisher that falls behind would never read.
           await turn()
         }
       }
@@ -197,7 +199,7 @@ export function benchCommands ({ node, pubsub, dht, open, multiaddr, peerIdFromS
       }
       return { stored, ms: performance.now() - start }
     },
-    // To the end of the query, as ours: the first value may be an old one.
+    // Run the query to completion, as Hyperspace does, because the first value may be stale.
     'dht.get': async r => {
       const start = performance.now()
       let value = null

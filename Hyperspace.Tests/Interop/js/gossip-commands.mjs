@@ -1,4 +1,4 @@
-// Commands about GossipSub alone: a look inside the router, and a swarm of further nodes in this process.
+// GossipSub commands: inspect the router, and start a swarm of additional nodes in this process.
 export function gossipCommands ({ createLibp2p, tcp, noise, yamux, identify, gossipsub, multiaddr }, pubsub) {
   const swarm = []
 
@@ -21,7 +21,7 @@ export function gossipCommands ({ createLibp2p, tcp, noise, yamux, identify, gos
   }
 
   return {
-    // How many messages a peer has told this node that it does not want, and still remembers.
+    // The number of IDONTWANT message IDs that this node currently holds for a peer.
     idontwants: async r => ({ count: pubsub.idontwants.get(r.peer)?.size ?? 0 }),
     swarmJoin: async r => {
       for (let i = 0; i < r.count; i++) {

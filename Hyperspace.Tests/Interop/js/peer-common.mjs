@@ -1,5 +1,6 @@
-// A js-libp2p node that a test drives by JSON lines: {id, cmd, …} on stdin, {id, ok, …} and {event, …} on stdout.
-// The modules come from the caller, so that one file serves every version line of js-libp2p.
+// A js-libp2p node that tests control with JSON lines: {id, cmd, …} on stdin, and {id, ok, …} or {event, …} on stdout.
+// The caller supplies the modules, so this file works with every major version of js-libp2p.
+// `duplex(stream)` and `handler(serve)` adapt each version's stream and handler APIs.
 import { createInterface } from 'node:readline'
 import { gossipCommands } from './gossip-commands.mjs'
 import { benchCommands, meter, serve, serveEcho } from './bench-commands.mjs'
@@ -42,7 +43,7 @@ export async function run (modules) {
     services: {
       identify: identify(),
       identifyPush: identifyPush(),
-      // The connection monitor pings, too, and one at a time is the default.
+      // Raise the default limit of one ping stream, because the connection monitor also sends pings.
       ping: ping({ maxInboundStreams: 8, maxOutboundStreams: 8 }),
       pubsub: gossipsub({
         allowPublishToZeroTopicPeers: true,
@@ -55,7 +56,7 @@ export async function run (modules) {
         peerInfoMapper: passthroughMapper,
         allowQueryWithZeroPeers: true,
         initialQuerySelfInterval: 1000,
-        // `records: 'plus'`: values that start with '+' are valid, the greatest is the best.
+        // With `records: 'plus'`, values that start with '+' are valid, and the greatest value wins.
         validators: { hyperspace: async (key, value) => { if (options.records === 'plus' && value[0] !== 0x2b) throw new Error('no plus') } },
         selectors: { hyperspace: (key, values) => options.records === 'plus' ? values.reduce((best, v, i) => Buffer.compare(v, values[best]) > 0 ? i : best, 0) : 0 }
       }),
@@ -71,7 +72,7 @@ export async function run (modules) {
   const quiet = new Map()
   const open = async (peer, protocol, signal) => {
     const options = { signal, runOnLimitedConnection: true }
-    // dialProtocol looks for addresses even when a limited connection is there, which a peer behind a relay may not have told.
+    // Reuse a limited connection directly. dialProtocol would look up addresses, which a relayed peer may not have announced.
     const limited = node.getConnections(peerIdFromString(peer)).find(c => c.limits != null)
     return duplex(await (limited?.newStream(protocol, options) ?? node.dialProtocol(peerIdFromString(peer), protocol, options)))
   }
@@ -154,7 +155,7 @@ export async function run (modules) {
     return received
   }
 
-  // DHT keys cross as the base64 of a multihash; js wants a CID (raw codec) around it.
+  // Tests send DHT keys as base64 multihashes. js-libp2p requires a CID (raw codec).
   function cidOf (key) {
     return CID.createV1(0x55, Digest.decode(unb64(key)))
   }
@@ -200,6 +201,6 @@ export async function run (modules) {
       process.exit(0)
     }
   })
-  // The test that started this node is gone.
+  // Exit when the parent test closes stdin.
   lines.on('close', () => process.exit(0))
 }

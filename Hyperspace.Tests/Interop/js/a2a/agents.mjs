@@ -1,4 +1,4 @@
-// An A2A agent that does what the message says, by the official SDKs: A2A 1.0 at /rpc and /http, 0.3 at /legacy.
+// A scriptable A2A agent built on the official SDKs. Serves A2A 1.0 at /rpc and /http, and A2A 0.3 at /legacy.
 import express from 'express'
 import { AgentCard, Message, Task, TaskArtifactUpdateEvent, TaskStatusUpdateEvent } from '@a2a-js/sdk'
 import { AgentEvent, DefaultRequestHandler, InMemoryTaskStore } from '@a2a-js/sdk/server'
@@ -14,7 +14,7 @@ const pixel = 'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QD
 const waiting = new Map()
 const cancelled = []
 
-/** What a message leads to, in the words of A2A 1.0: the states of a task, or a message. */
+/** Yields the response to a message in A2A 1.0 terms: a sequence of task states, or a message. */
 function* work(text, data, isAnswer) {
   const [verb, ...rest] = text.split(' ')
   const said = (state, words) => ({ status: { state: `TASK_STATE_${state}`, ...(words ? { message: words } : {}) } })

@@ -1,4 +1,5 @@
-// Uses a peer as any A2A agent, from its card alone: node client.mjs CARD-URL TOKEN BINDING [TEXT…]. Prints one line of JSON.
+// Calls a peer as an A2A agent, using only its agent card. Prints one line of JSON.
+// Usage: node client.mjs CARD-URL TOKEN BINDING [TEXT…]
 import { createServer } from 'node:http'
 import { TaskState } from '@a2a-js/sdk'
 import { ClientFactory, ClientFactoryOptions, DefaultAgentCardResolver, JsonRpcTransportFactory, RestTransportFactory } from '@a2a-js/sdk/client'
@@ -26,7 +27,7 @@ seen.listed = (await client.listTasks({ contextId: done.contextId, includeArtifa
 seen.events = []
 for await (const event of client.sendMessageStream(say(text))) seen.events.push(event.payload?.$case ?? event.kind ?? Object.keys(event)[0])
 
-// A task that never ends by itself: subscribed to, with a webhook, and cancelled.
+// Start a task that never finishes, subscribe to it, add a webhook, then cancel it.
 const hooks = []
 const receiver = createServer((request, response) => {
   let body = ''

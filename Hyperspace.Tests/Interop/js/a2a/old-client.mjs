@@ -1,4 +1,5 @@
-// Uses a peer as an A2A agent of version 0.3, from its card alone: node old-client.mjs CARD-URL TOKEN TEXT. Prints one line of JSON.
+// Calls a peer as an A2A 0.3 agent, using only its agent card. Prints one line of JSON.
+// Usage: node old-client.mjs CARD-URL TOKEN TEXT
 import { createServer } from 'node:http'
 import { ClientFactory, ClientFactoryOptions, JsonRpcTransportFactory } from '@a2a-js/sdk-0.3/client'
 
@@ -19,7 +20,7 @@ seen.got = [got.id === done.id, got.history[0].kind, got.history[0].role, got.hi
 seen.events = []
 for await (const event of client.sendMessageStream(say(words(text)))) seen.events.push([event.kind, event.final ?? event.status?.state ?? event.artifact.parts[0].kind])
 
-// A task that never ends by itself: subscribed to, with a webhook, and cancelled.
+// Start a task that never finishes, subscribe to it, add a webhook, then cancel it.
 const told = []
 const receiver = createServer((request, response) => {
   let body = ''

@@ -1,4 +1,5 @@
-// Uses a peer as LangGraph's clients use their servers: node client.mjs URL TOKEN AGENT. Prints one line of JSON.
+// Calls a peer with the LangGraph client. Prints one line of JSON.
+// Usage: node client.mjs URL TOKEN AGENT
 import { Client } from '@langchain/langgraph-sdk'
 
 const [apiUrl, token, agent] = process.argv.slice(2)
@@ -26,7 +27,7 @@ const copy = await client.threads.copy(thread_id)
 await client.threads.update(copy.thread_id, { metadata: { topic: 'copies' } })
 seen.copy = [(await client.threads.getState(copy.thread_id)).values.messages.length, (await client.threads.search({ metadata: { topic: 'copies' } })).length]
 
-// A run that never ends by itself is the only one in its thread, and is cancelled.
+// Start a run that never finishes, check that its thread accepts no other run, then cancel it.
 const waiting = await client.runs.create(thread_id, agent, say('wait'))
 seen.busy = [(await client.threads.get(thread_id)).status, await statusOf(client.runs.wait(thread_id, agent, say('too early')))]
 seen.joined = []

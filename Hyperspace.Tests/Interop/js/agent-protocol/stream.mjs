@@ -1,4 +1,5 @@
-// Follows a thread's events as LangGraph's newer clients do: node stream.mjs URL TOKEN AGENT. Prints one line of JSON.
+// Streams a thread's events as newer LangGraph clients do. Prints one line of JSON.
+// Usage: node stream.mjs URL TOKEN AGENT
 import { Client } from '@langchain/langgraph-sdk'
 
 const [apiUrl, token, agent] = process.argv.slice(2)
@@ -7,7 +8,7 @@ const say = (content) => ({ input: { messages: [{ role: 'user', content }] } })
 const textsOf = (values) => values.messages.map((message) => `${message.type}: ${message.content}`)
 const seen = {}
 
-// The thread begins with its first run.
+// The first run creates the thread.
 const thread = client.threads.stream({ assistantId: agent })
 const { run_id } = await thread.run.start(say('hello'))
 seen.messages = []
@@ -21,7 +22,7 @@ const leaving = new AbortController()
 for await (const { event } of client.threads.joinStream(thread.threadId, leaving)) if (seen.joined.push(event) === 2) break
 leaving.abort()
 
-// A run that never ends by itself is heard of, and cancelled.
+// Start a run that never finishes, receive its events, then cancel it.
 const news = await thread.subscribe({ channels: ['lifecycle', 'custom:progress'] })
 const waiting = await thread.run.start(say('wait'))
 seen.tree = (await thread.agent.getTree()).tree.status

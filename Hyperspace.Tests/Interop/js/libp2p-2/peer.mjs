@@ -28,7 +28,7 @@ const duplex = stream => {
     taken = resolve
     given?.()
   })
-  // One chunk at a time: whoever writes waits until the sink asks for the next one.
+  // Hand over one chunk at a time: a writer waits until the sink requests the next chunk.
   const offer = async value => {
     if (taken == null) {
       await new Promise(resolve => { given = resolve })
@@ -43,7 +43,7 @@ const duplex = stream => {
     }
   })())
   const failed = sunk.then(() => new Promise(() => {}))
-  // Told to whoever writes or closes; a stream that only reads may be reset without that being anybody's fault.
+  // Report the failure only on write or close. A reset of a read-only stream is not an error.
   failed.catch(() => {})
   sunk.catch(() => {})
   return {

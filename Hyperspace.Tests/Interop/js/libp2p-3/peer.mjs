@@ -1,7 +1,7 @@
 import { WebSocket } from 'ws'
 import '../polyfill.mjs'
 
-// @libp2p/websockets 10 dials with the platform's WebSocket, which node has from 22 on.
+// @libp2p/websockets 10 uses the global WebSocket, which Node.js provides only from version 22.
 globalThis.WebSocket ??= WebSocket
 
 const [{ run }, { createLibp2p }, { tcp }, { webSockets }, { noise }, { yamux }, { identify, identifyPush }, { ping }, { gossipsub }, { kadDHT, passthroughMapper }, { multiaddr }, { peerIdFromString }, { CID }, Digest, { circuitRelayTransport, circuitRelayServer }, { autoNAT }, { mdns }] = await Promise.all([

@@ -1,5 +1,5 @@
-// Runs the whole cycle with one unmodified MCP client: node clients.mjs CLIENT '{"command":…,"args":[…]}' '{"url":…,"headers":{…}}' TASK
-// Prints one JSON object: what each step answered, as text.
+// Runs the end-to-end workflow with one unmodified MCP client. Prints a JSON object with the text of each step's response.
+// Usage: node clients.mjs CLIENT '{"command":…,"args":[…]}' '{"url":…,"headers":{…}}' TASK
 const [client, command, http, task] = [process.argv[2], JSON.parse(process.argv[3]), JSON.parse(process.argv[4]), process.argv[5]];
 const textOf = (result) => (result.content ?? result).map?.((c) => c.text ?? '').join('\n') ?? String(result);
 

@@ -1,5 +1,5 @@
-// Delegates with the official client of the Tasks extension, over standard input and output: node tasks.mjs '{"command":…,"args":[…]}' AGENT
-// Prints one line of JSON.
+// Delegates a task over stdio with the official client of the MCP Tasks extension. Prints one line of JSON.
+// Usage: node tasks.mjs '{"command":…,"args":[…]}' AGENT
 import { Client } from '@modelcontextprotocol/client'
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio'
 import { createTaskSessionFromClient, resultFromTaskOutcome } from '@modelcontextprotocol/ext-tasks/client'
@@ -10,7 +10,7 @@ const client = new Client(clientInfo, { versionNegotiation: { mode: 'auto' } })
 const transport = new StdioClientTransport(command)
 await client.connect(transport)
 
-// The SDK reads no answers of extensions: its host sends those requests over the same transport.
+// The SDK does not parse extension responses, so send those requests directly over the same transport.
 const waiting = new Map()
 const { onmessage } = transport
 transport.onmessage = (message, extra) => {

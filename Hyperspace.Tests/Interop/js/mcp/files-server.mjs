@@ -1,4 +1,4 @@
-// A server with the two tools that the announcement's sample names, over the folder that it runs in.
+// An MCP server with the two tools from the announcement's sample. Serves files from its working directory.
 import { readdir, readFile } from "node:fs/promises";
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio } from "@modelcontextprotocol/server/stdio";

@@ -1,5 +1,6 @@
-// A server of the 2026-07-28 revision, by the official SDK: modern-server.mjs stdio|http serve|reject [milliseconds before it starts].
-// "reject" refuses clients that open with initialize. Over HTTP the port is in PORT and the wanted bearer token in TOKEN.
+// An MCP server for protocol revision 2026-07-28, built on the official SDK.
+// Usage: modern-server.mjs stdio|http serve|reject [startup delay in milliseconds]
+// "reject" rejects clients that start with initialize. For HTTP, set PORT to the port and TOKEN to the required bearer token.
 import { createServer } from "node:http";
 import { createMcpHandler, McpServer } from "@modelcontextprotocol/server";
 import { serveStdio } from "@modelcontextprotocol/server/stdio";
@@ -15,7 +16,7 @@ const make = () => {
     content: [{ type: "text", text: "a b" }],
     structuredContent: ["a", "b"],
   }));
-  // Over HTTP the server wants the region as a header, too.
+  // Over HTTP, the server also requires the region as a header.
   server.registerTool("forecast", { description: "Of a region.", inputSchema: z.object({ region: z.string().meta({ "x-mcp-header": "Region" }) }) }, async ({ region }) => ({ content: [{ type: "text", text: `${region}: rain` }] }));
   server.registerTool("hang", { description: "Never answers.", inputSchema: z.object({}) }, (_, context) => new Promise((resolve) => {
     context.mcpReq.signal.addEventListener("abort", () => { cancelled++; resolve({ content: [] }); });

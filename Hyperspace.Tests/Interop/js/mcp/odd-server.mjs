@@ -1,17 +1,19 @@
-// An MCP server that breaks the protocol in a different way with each tool: over stdio, or with PORT over HTTP, where it answers with one
-// JSON text, and with EVENTS by server-sent events, after it has broken off as many requests as FAILURES says.
+// An MCP server whose tools each violate the protocol in a different way. Uses stdio by default.
+// PORT: serve HTTP, with a single JSON response per request.
+// EVENTS: respond with server-sent events.
+// FAILURES: the number of initial HTTP requests to abort.
 import { createServer } from "node:http";
 import { createInterface } from "node:readline";
 
 const tools = ["fine", "garbage", "huge-line", "wrong-shape", "no-result", "odd-blocks", "many-blocks", "rpc-error", "dies", "silent", "change", "twice", "not-utf8", "deep", "wrong-id",
   "wait", "release", "big-picture", "half-pair", "unknown-block", "null-content", "control-character", "no-answer-in-answer", "relist", "failed-with-data"];
 for (let i = tools.length; i < Number(process.env.TOOLS); i++) tools.push(`filler-${i}`);
-// The schema of one more tool, when one is given.
+// A command-line argument adds a tool with that input schema.
 const oddSchema = process.argv.slice(2).map((schema) => ({ name: "odd-schema", description: "d", inputSchema: JSON.parse(schema) }));
 let description = "does what it says";
 let waiting;
 
-// Over HTTP: id of a request → its response.
+// For HTTP: maps each request ID to its open response.
 const open = new Map();
 const write = (id, line) => {
   if (!process.env.PORT) process.stdout.write(line + "\n");
@@ -35,7 +37,7 @@ const calls = {
   "not-utf8": (id) => process.stdout.write(Buffer.concat([Buffer.from(`{"jsonrpc":"2.0","id":${JSON.stringify(id)},"result":{"content":[{"type":"text","text":"seen `), Buffer.from([0xc3, 0x28]), Buffer.from('"}]}}\n')])),
   "deep": (id) => write(id, `{"jsonrpc":"2.0","id":${JSON.stringify(id)},"result":{"content":[{"type":"text","text":"deep"}],"structuredContent":{"a":${"[".repeat(5000)}${"]".repeat(5000)}}}}`),
   "wrong-id": (id) => { send({ id: 424242, result: {} }); send({ id: "nobody", error: { code: 1, message: "?" } }); text(id, "mine"); },
-  // Answered when "release" is called: a call that is in flight while others get odd answers.
+  // Responds when "release" is called, so this call stays in flight while other calls get malformed responses.
   "wait": (id) => { waiting = id; },
   "release": (id) => { text(waiting, "waited"); text(id, "released"); },
   "big-picture": (id) => send({ result: { content: [{ type: "image", data: "A".repeat(13 * 1024 * 1024), mimeType: "image/png" }] }, id }),

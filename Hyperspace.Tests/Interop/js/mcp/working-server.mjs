@@ -1,4 +1,4 @@
-// An MCP server over stdio that computes on its only thread, waits, and tells which process it is.
+// A single-threaded stdio MCP server with tools that use CPU, wait, and report the server's process ID.
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { createInterface } from "node:readline";
@@ -9,9 +9,9 @@ const answer = (id, value) => send({ id, result: { content: [{ type: "text", tex
 const cancelled = new Set();
 
 const tools = {
-  // The numbers of this process and of the one that started it.
+  // Returns the IDs of this process and its parent.
   "where": (id) => answer(id, `${process.pid} ${process.ppid}`),
-  // Until there is a file, or nobody waits any more.
+  // Waits until the file exists or the call is cancelled.
   "wait": (id, { file }) => {
     const timer = setInterval(() => {
       if (cancelled.has(id)) clearInterval(timer);
@@ -21,7 +21,7 @@ const tools = {
       }
     }, 10);
   },
-  // How many calls were cancelled.
+  // Returns the number of cancelled calls.
   "cancelled": (id) => answer(id, cancelled.size),
   "compute": (id, { rounds }) => {
     let hash = Buffer.alloc(32);

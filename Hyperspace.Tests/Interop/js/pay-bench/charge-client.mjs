@@ -1,5 +1,6 @@
-// Calls a URL for so many seconds with so many calls at once by an unmodified mppx client, which pays what it is asked for.
-// node charge-client.mjs URL SECONDS CONCURRENCY KEY TOKEN CHAIN_ID NAME VERSION METHOD BODY; prints {perSecond, p50Ms, p99Ms, paid, calls}; calls has those before the measurement, too.
+// Calls a URL for SECONDS seconds with CONCURRENCY concurrent calls, using an unmodified mppx client that pays every charge.
+// Usage: node charge-client.mjs URL SECONDS CONCURRENCY KEY TOKEN CHAIN_ID NAME VERSION METHOD BODY
+// Prints {perSecond, p50Ms, p99Ms, paid, calls}. `calls` includes the warm-up calls.
 import { privateKeyToAccount } from 'viem/accounts'
 import { Mppx } from 'mppx/client'
 import { charge } from 'mppx/evm/client'
@@ -28,7 +29,7 @@ async function calls(milliseconds) {
   }))
   return times
 }
-// Both sides compile their hot code first.
+// Warm up the JIT on both sides.
 const before = await calls(4000)
 paid = 0
 const begin = performance.now()

@@ -1,5 +1,5 @@
-// An unmodified mppx server that sells GET /paid by evm/charge and gives GET /free away. It takes a credential's word for
-// settlement, as ours does until a threshold, and keeps nothing on disk. Prints its port.
+// An unmodified mppx server that charges for GET /paid with evm/charge and serves GET /free at no cost. Prints its port. It accepts credentials
+// without settling them, as Hyperspace does below a threshold, and writes nothing to disk.
 import { createServer } from 'node:http'
 import { Mppx, Request } from 'mppx/server'
 import { charge } from 'mppx/evm/server'

@@ -1,5 +1,6 @@
-// Opens a channel in the escrow and pays one stream by an unmodified mppx session client, which signs a voucher for each token
-// that it is asked to pay for. node session-client.mjs URL BODY RPC KEY CHAIN_ID TOKEN ESCROW PAYEE; prints {perSecond, tokens}.
+// Opens an escrow channel and pays for one stream with an unmodified mppx session client, which signs one voucher per token.
+// Usage: node session-client.mjs URL BODY RPC KEY CHAIN_ID TOKEN ESCROW PAYEE
+// Prints {perSecond, tokens}.
 import { sessionLegacyManager } from 'mppx/client'
 import { createWalletClient, defineChain, http, parseAbi, publicActions } from 'viem'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'

@@ -1,4 +1,4 @@
-// How long viem and ethers take to verify one voucher; argument: seconds each. Prints {"viemUs", "ethersUs"}.
+// Measures voucher verification time in viem and ethers. The argument is the number of seconds per library. Prints {"viemUs", "ethersUs"}.
 import { recoverTypedDataAddress } from 'viem'
 import { privateKeyToAccount } from 'viem/accounts'
 import { verifyTypedData } from 'ethers'

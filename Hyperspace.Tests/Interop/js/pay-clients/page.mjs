@@ -1,4 +1,4 @@
-// `fetch` as a page of another origin has it: jsdom asks first whether it may, and hides what the server does not expose.
+// A cross-origin `fetch`, as in a browser: jsdom sends CORS preflight requests and hides headers that the server does not expose.
 import { JSDOM } from 'jsdom'
 
 const { XMLHttpRequest } = new JSDOM('', { url: 'http://app.example/' }).window

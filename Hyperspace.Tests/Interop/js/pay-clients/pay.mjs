@@ -1,4 +1,4 @@
-// Pays a URL as an unmodified client does. Reads one JSON request from stdin, answers with one JSON line.
+// Pays for a URL with an unmodified client. Reads one JSON request from stdin and prints one line of JSON.
 //   {wire: "mppx" | "mppx-0.11" | "x402", url, body, privateKey, chainId, token, name, version, headers?, inPage?, clockAheadMs?}
 import { wrapFetchWithPayment, x402Client } from '@x402/fetch'
 import { ExactEvmScheme } from '@x402/evm/exact/client'

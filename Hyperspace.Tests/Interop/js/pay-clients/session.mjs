@@ -1,5 +1,5 @@
-// Opens a channel in the escrow and pays a stream with the session client that mppx had until 0.12, then closes the channel.
-// Reads one JSON request from stdin, answers with one JSON line.
+// Opens an escrow channel, pays for a stream with mppx's legacy session client (until 0.12), then closes the channel.
+// Reads one JSON request from stdin and prints one line of JSON.
 //   {url, body, rpc, privateKey, chainId, token, escrow, payee, deposit}
 import { sessionLegacyManager } from 'mppx-0.11/client'
 import { createWalletClient, defineChain, http, parseAbi, publicActions } from 'viem'
@@ -12,7 +12,7 @@ const account = privateKeyToAccount(job.privateKey)
 const chain = defineChain({ id: job.chainId, name: 'local', nativeCurrency: { name: 'Ether', symbol: 'ETH', decimals: 18 }, rpcUrls: { default: { http: [job.rpc] } } })
 const client = createWalletClient({ account, chain, transport: http(job.rpc), pollingInterval: 50 }).extend(publicActions)
 
-// The client's own way to open sends a transaction type of Tempo's chain, which no other chain knows; its channel may be open before.
+// Open the channel in advance, because the client would open it with a transaction type that only the Tempo chain supports.
 const abi = parseAbi([
   'function approve(address spender, uint256 value) returns (bool)',
   'function open(address payee, address token, uint128 deposit, bytes32 salt, address authorizedSigner) returns (bytes32)',

@@ -1,4 +1,4 @@
-// What both servers need of the chain: an account with gas on it, and the terms of the token.
+// Chain setup shared by both servers: an account funded with gas, and the token's parameters.
 // Arguments: RPC_URL CHAIN_ID TOKEN RECIPIENT PRIVATE_KEY …
 import { createWalletClient, defineChain, http, publicActions } from 'viem'
 import { privateKeyToAccount } from 'viem/accounts'

@@ -1,5 +1,5 @@
-// An unmodified mppx server that sells /paid by evm/charge for 0.001 and settles each payment on chain before it serves.
-// The last argument names the package: mppx or mppx-0.11.
+// An unmodified mppx server that charges 0.001 for /paid with evm/charge, and settles each payment on chain before responding.
+// The last argument selects the package: mppx or mppx-0.11.
 import { createServer } from 'node:http'
 import { parseAbi } from 'viem'
 import { terms, wallet } from './chain.mjs'

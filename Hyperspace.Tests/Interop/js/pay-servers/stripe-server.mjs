@@ -1,6 +1,10 @@
-// An unmodified mppx server that sells by stripe/charge for 0.50 USD with Stripe's own client. Under /v1 is a stand-in for Stripe's API, which
-// buyer and seller both ask: it holds tokens to their limits as Stripe's reference says. Both have accounts there: BUYER_KEY (the argument) and sk_test_seller.
-// /paid serves; /lost charges, and cuts the connection instead of its first answer; /euro charges in euros; /counts tells what the stand-in did.
+// An unmodified mppx server that charges 0.50 USD with stripe/charge, using the official Stripe client.
+// /v1 is a fake Stripe API, used by both buyer and seller, that enforces token limits as Stripe documents them. Its accounts are BUYER_KEY (the
+// argument) and sk_test_seller.
+//   /paid    charges and responds
+//   /lost    charges, then drops the connection instead of sending its first response
+//   /euro    charges in euros
+//   /counts  returns the fake API's counters
 import { createServer } from 'node:http'
 import { Mppx, Request } from 'mppx/server'
 import { charge } from 'mppx/stripe/server'

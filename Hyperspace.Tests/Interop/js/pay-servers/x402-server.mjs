@@ -1,5 +1,4 @@
-// An unmodified x402 server (@x402/express) that sells /paid for 1000 units, with a facilitator in the same process that
-// verifies and settles on chain.
+// An unmodified x402 server (@x402/express) that charges 1000 units for /paid. An in-process facilitator verifies payments and settles them on chain.
 import { createServer } from 'node:http'
 import express from 'express'
 import { paymentMiddleware, x402ResourceServer } from '@x402/express'

@@ -1,4 +1,4 @@
-// Reads one JSON request from stdin, answers with one JSON line. Vouchers and bindings by viem, Ed25519 by node.
+// Reads one JSON request from stdin and prints one line of JSON. Uses viem for vouchers and bindings, and Node.js for Ed25519.
 import { createHash, createPublicKey, verify } from 'node:crypto'
 import { encodeAbiParameters, encodeFunctionData, getAddress, hashTypedData, keccak256, recoverTypedDataAddress } from 'viem'
 import { privateKeyToAccount } from 'viem/accounts'
