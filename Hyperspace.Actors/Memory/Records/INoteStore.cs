@@ -22,7 +22,7 @@ internal interface INoteStore
     /// Writes a change. Changes are applied in call order. The task completes once the change is on disk, and in the peer's database if it has one.
     /// </summary>
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The change was not written, for example because the disk is full.</exception>
-    /// <exception cref="Configuration.DatabaseException">It is written here, and not yet in this peer's database.</exception>
+    /// <exception cref="Configuration.DatabaseException">The change was written to the local file but not yet to the peer's database.</exception>
     Task WriteAsync(MemoryChange change);
 
     /// <summary>Loads all records of a vnode, or this peer's own records if the vnode is null.</summary>
