@@ -5,15 +5,15 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests;
 
-/// <summary>Waits for what no event announces: looks again and again, less often as time goes by.</summary>
+/// <summary>Polls with exponential backoff for conditions that no event signals.</summary>
 internal static class Eventually
 {
     private const int TimeoutSeconds = 20;
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(64);
 
-    /// <summary>Returns when the condition holds.</summary>
-    /// <exception cref="TimeoutException">It did not come to hold in time; says so in the words of <paramref name="what"/>.</exception>
+    /// <summary>Waits until the condition is true.</summary>
+    /// <exception cref="TimeoutException">The condition did not become true in time. The message includes <paramref name="what"/>.</exception>
     public static Task TrueAsync(Func<bool> condition, int timeoutSeconds = TimeoutSeconds, [CallerArgumentExpression(nameof(condition))] string what = "") =>
         TrueAsync(() => Task.FromResult(condition()), timeoutSeconds, what);
 
@@ -24,8 +24,8 @@ internal static class Eventually
         [CallerArgumentExpression(nameof(condition))] string what = ""
     ) => SeenAsync(condition, holds => holds, timeoutSeconds, what);
 
-    /// <summary>What <paramref name="look"/> gives once it is as wanted.</summary>
-    /// <exception cref="TimeoutException">It was not in time; says what it gave last.</exception>
+    /// <summary>Calls <paramref name="look"/> until its result satisfies the predicate, and returns that result.</summary>
+    /// <exception cref="TimeoutException">No result satisfied the predicate in time. The message includes the last result.</exception>
     public static async Task<T> SeenAsync<T>(
         Func<Task<T>> look,
         Func<T, bool> wanted,
@@ -44,7 +44,7 @@ internal static class Eventually
 
             if (waiting.Elapsed.TotalSeconds > timeoutSeconds)
             {
-                throw new TimeoutException($"After {timeoutSeconds} s it does not hold that {what}; what is seen is {seen}.");
+                throw new TimeoutException($"Timed out after {timeoutSeconds} s waiting for: {what}. Last value: {seen}.");
             }
 
             await Task.Delay(pause);
@@ -52,8 +52,8 @@ internal static class Eventually
         }
     }
 
-    /// <summary>Returns when the condition holds at processes, where a call that fails may be answered a moment later.</summary>
-    /// <exception cref="TimeoutException">It did not come to hold in time; has the processes' logs.</exception>
+    /// <summary>Waits until a condition that queries child processes is true. Failed API calls are retried.</summary>
+    /// <exception cref="TimeoutException">The condition did not become true in time. The message includes the logs of the processes.</exception>
     public static async Task TrueOfAsync(string what, Func<Task<bool>> condition, params (string Name, ChildPeer Peer)[] peers)
     {
         CommandException? last = null;

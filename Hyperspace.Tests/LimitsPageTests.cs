@@ -8,7 +8,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests;
 
-/// <summary>docs/limits.md lists what the <c>…Limits</c> classes hold.</summary>
+/// <summary>Checks that docs/limits.md matches the <c>…Limits</c> classes.</summary>
 public partial class LimitsPageTests
 {
     [Fact]

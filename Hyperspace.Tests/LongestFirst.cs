@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests;
 
-/// <summary>Begins with the collections that start other programs: whichever of them came last would run alone for minutes.</summary>
+/// <summary>Runs the collections that start other programs first. If one of them started last, it would run alone for minutes.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Order =

@@ -4,10 +4,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Tests;
 
-/// <summary>Web applications on a free port of loopback, silent.</summary>
+/// <summary>Starts web applications on a free loopback port, with logging disabled.</summary>
 internal static class LoopbackSite
 {
-    /// <summary>Starts one with what <paramref name="map"/> maps; its <see cref="WebApplication.Urls"/> has the one address.</summary>
+    /// <summary>
+    /// Starts an application with the endpoints that <paramref name="map"/> registers. <see cref="WebApplication.Urls"/> contains its only address.
+    /// </summary>
     public static async Task<WebApplication> StartAsync(Action<WebApplication> map)
     {
         var builder = WebApplication.CreateSlimBuilder();

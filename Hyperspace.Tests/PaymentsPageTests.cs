@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Tests;
 
-/// <summary>docs/payments.md promises tests by name.</summary>
+/// <summary>Checks that the tests named in docs/payments.md exist.</summary>
 public partial class PaymentsPageTests
 {
     [Fact]
@@ -29,7 +29,7 @@ public partial class PaymentsPageTests
         );
     }
 
-    /// <summary>The code for clients, in its order: what the first line says of it, and the code itself.</summary>
+    /// <summary>Returns the client code samples in page order, each with the client name from its first-line comment.</summary>
     internal static IReadOnlyList<(string Client, string Code)> ClientCode()
     {
         var page = File.ReadAllText(Path.Combine(Root(), "docs", "payments.md"));

@@ -4,7 +4,7 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Tests;
 
-/// <summary>What is parsed can be read: no string throws later on.</summary>
+/// <summary>Checks that JSON that parses successfully contains no string that throws when it is read later.</summary>
 public class StrictJsonTests
 {
     [Theory]

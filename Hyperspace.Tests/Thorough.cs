@@ -3,39 +3,39 @@ using FsCheck.Xunit;
 namespace Hyperspace.Tests;
 
 /// <summary>
-/// What takes long by nature runs with <c>HYPERSPACE_TESTS=all</c>, as <c>.ci/run</c> does. Otherwise tests marked by
-/// <see cref="ThoroughFactAttribute"/> or <see cref="ThoroughTheoryAttribute"/> are skipped, and others do less of the same.
+/// Controls slow tests, which run only with <c>HYPERSPACE_TESTS=all</c>, as in <c>.ci/run</c>. Otherwise, tests marked with <see cref="ThoroughFactAttribute"/>
+/// or <see cref="ThoroughTheoryAttribute"/> are skipped, and some other tests run fewer cases.
 /// </summary>
 internal static class Thorough
 {
-    /// <summary>The environment variable.</summary>
+    /// <summary>The name of the environment variable that enables slow tests.</summary>
     public const string Variable = "HYPERSPACE_TESTS";
 
-    /// <summary>Whether everything is to run.</summary>
+    /// <summary>Whether slow tests are enabled.</summary>
     public static bool IsOn { get; } = Environment.GetEnvironmentVariable(Variable) == "all";
 
-    /// <summary>Why a test is skipped; null when it is not.</summary>
-    public static string? Skip => IsOn ? null : $"It takes long by nature: {Variable}=all runs it.";
+    /// <summary>The skip reason for slow tests, or null if they are enabled.</summary>
+    public static string? Skip => IsOn ? null : $"Slow test. Set {Variable}=all to run it.";
 
-    /// <summary>How much of a test runs: a count of cases, or which ones.</summary>
+    /// <summary>Chooses a test's cases, or their number, depending on whether slow tests are enabled.</summary>
     public static T Of<T>(T all, T otherwise) => IsOn ? all : otherwise;
 }
 
-/// <summary>A fact that runs with <c>HYPERSPACE_TESTS=all</c> only; it may skip itself as well.</summary>
+/// <summary>A skippable fact that runs only with <c>HYPERSPACE_TESTS=all</c>.</summary>
 public sealed class ThoroughFactAttribute : SkippableFactAttribute
 {
     public ThoroughFactAttribute() => Skip = Thorough.Skip;
 }
 
-/// <summary>A theory that runs with <c>HYPERSPACE_TESTS=all</c> only; it may skip itself as well.</summary>
+/// <summary>A skippable theory that runs only with <c>HYPERSPACE_TESTS=all</c>.</summary>
 public sealed class ThoroughTheoryAttribute : SkippableTheoryAttribute
 {
     public ThoroughTheoryAttribute() => Skip = Thorough.Skip;
 }
 
-/// <summary>A property whose cases are dear: it is tried with all of them with <c>HYPERSPACE_TESTS=all</c>, and with a tenth otherwise.</summary>
+/// <summary>A property test with expensive cases. It runs all cases with <c>HYPERSPACE_TESTS=all</c>, and a tenth of them (at least 10) otherwise.</summary>
 public sealed class ThoroughPropertyAttribute : PropertyAttribute
 {
-    /// <param name="cases">All of them.</param>
+    /// <param name="cases">The number of cases in a full run.</param>
     public ThoroughPropertyAttribute(int cases) => MaxTest = Thorough.Of(cases, Math.Max(cases / 10, 10));
 }

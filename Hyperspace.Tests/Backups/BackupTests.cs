@@ -10,7 +10,7 @@ using Hyperspace.Tests.Host;
 
 namespace Hyperspace.Tests.Backups;
 
-/// <summary>A peer's data in one file, taken while the peer runs, and a peer made of it.</summary>
+/// <summary>Tests backing up a running peer to a single file and restoring a peer from that file.</summary>
 public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<PeerProcessFixture>, IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-backup-");
@@ -36,7 +36,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
         var data = Path.Combine(_directory.FullName, "restored");
         var restored = await Cli.RunAsync(null, "restore", Archive, "--data", data);
         Assert.True(restored.ExitCode == 0, restored.Errors);
-        Assert.Contains("only if the peer that the backup is of runs nowhere else", restored.Output, StringComparison.Ordinal);
+        Assert.Contains("make sure that the original peer is not running anywhere else", restored.Output, StringComparison.Ordinal);
 
         Assert.Equal("one", await File.ReadAllTextAsync(Path.Combine(data, "threads", "deleted-runs")));
         await using var peer = await PeerProcess.StartAsync(new PeerOptions { DataDirectory = data }, apiPort: 0, CancellationToken.None);
@@ -49,16 +49,16 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
     public async Task Nothing_is_overwritten_and_what_is_no_backup_leaves_no_directory()
     {
         var into = await Assert.ThrowsAsync<CommandException>(() => RestoreAsync(new MemoryStream(), provider.DataDirectory));
-        Assert.Contains("is not empty, and nothing of it is overwritten", into.Message, StringComparison.Ordinal);
+        Assert.Contains("is not empty and will not be overwritten", into.Message, StringComparison.Ordinal);
         var data = Path.Combine(_directory.FullName, "none");
         var wrong = await Assert.ThrowsAsync<CommandException>(() => RestoreAsync(new MemoryStream(Encoding.UTF8.GetBytes("no archive")), data));
-        Assert.Contains("no backup that can be read", wrong.Message, StringComparison.Ordinal);
+        Assert.Contains("Invalid backup archive", wrong.Message, StringComparison.Ordinal);
         var nobody = await Assert.ThrowsAsync<CommandException>(() => Backup.WriteAsync(data, new MemoryStream(), (_, _) => { }, CancellationToken.None));
-        Assert.Contains("There is no peer in", nobody.Message, StringComparison.Ordinal);
+        Assert.Contains("No peer found in", nobody.Message, StringComparison.Ordinal);
         Assert.Empty(_directory.EnumerateFileSystemInfos());
     }
 
-    /// <summary>A container's volume can't be replaced by another directory, nor can one that belongs to a service.</summary>
+    /// <summary>A container volume or a service's directory cannot be replaced with another directory, so the restore must work in place.</summary>
     [Fact]
     public async Task An_empty_directory_is_filled_where_it_is_and_what_was_broken_off_begins_anew()
     {
@@ -77,13 +77,13 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
 
         Assert.Equal(["lock", "lost+found"], volume.EnumerateFileSystemInfos().Select(i => i.Name).Order(StringComparer.Ordinal));
 
-        // The process was killed while files were moved.
+        // Simulate a process that was killed while it moved the files.
         var folder = volume.CreateSubdirectory(".restoring");
         await File.WriteAllTextAsync(Path.Combine(folder.FullName, "payments.db"), "half");
         await File.WriteAllTextAsync(Path.Combine(volume.FullName, "wallet.key"), "half");
         var options = new PeerOptions { DataDirectory = volume.FullName };
         var refused = await Assert.ThrowsAsync<CommandException>(() => PeerProcess.StartAsync(options, apiPort: 0, CancellationToken.None));
-        Assert.Contains("was broken off", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("was interrupted", refused.Message, StringComparison.Ordinal);
 
         await using (var archive = File.OpenRead(Archive))
         {
@@ -94,7 +94,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
         Assert.Equal(provider.PeerId, peer.PeerId);
     }
 
-    /// <summary>The payee holds vouchers that the restored journal does not have: it proves them, and neither side loses or wins anything.</summary>
+    /// <summary>The payee holds vouchers that are missing from the restored journal. It presents them as proof, so neither side gains or loses money.</summary>
     [Fact]
     public async Task A_payer_that_is_restored_from_before_its_last_payments_pays_on_and_nothing_twice()
     {
@@ -133,7 +133,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
         Assert.Equal(0.05m, await SpentAsync(payer));
     }
 
-    /// <summary>The payer's next voucher is over all that it has paid, so what was accepted is whole again, and can be claimed.</summary>
+    /// <summary>The payer's next voucher is cumulative, so it restores the full accepted amount, which the payee can then claim.</summary>
     [Fact]
     public async Task A_payee_that_is_restored_from_before_its_last_payments_has_them_with_the_next_one()
     {

@@ -8,7 +8,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Backups;
 
-/// <summary>A payer is restored, and its payee knows of more than the backup does: before the first payment the payer takes that over.</summary>
+/// <summary>Tests a restored payer whose payee has newer state than the backup. The payer reconciles with the payee before its first payment.</summary>
 public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture<PeerProcessFixture>, IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-restored-");
@@ -78,7 +78,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         await BuyAsync();
         using (var gate = _tool.Close())
         {
-            // It runs while the backup is taken, so the journal has it as paid.
+            // This call is in flight during the backup, so the journal records it as paid.
             var running = InvokeAsync(_toolId, fail: "status");
             await gate.Reached;
             await BackUpAsync();
@@ -95,7 +95,9 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
         Assert.Equal((0.03m, 0.02m), (known["accepted"]!.GetValue<decimal>(), known["callRefunds"]!.GetValue<decimal>()));
     }
 
-    /// <summary>The voucher of the dearer call would be over just what the payee has already, and so be taken for paid.</summary>
+    /// <summary>
+    /// Without reconciliation, the voucher for the more expensive call would equal the amount that the payee already has, and the call would count as paid.
+    /// </summary>
     [Fact]
     public async Task The_first_call_after_a_restore_is_not_charged_without_having_run()
     {
@@ -178,12 +180,12 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
             )
         )!;
 
-    /// <summary>The payer's channels, of which both sides and the ledger must say the same.</summary>
+    /// <summary>Returns the payer's channels after asserting that the payer, the payee and the ledger agree.</summary>
     private async Task<IReadOnlyList<JsonNode>> BothAsync()
     {
         static string Told(JsonNode channel) =>
-            $"{channel["channelId"]} {channel["phase"]}: {channel["spent"] ?? channel["accepted"]} of {channel["deposit"]}, "
-            + $"{channel["callRefunds"]} given back";
+            $"{channel["channelId"]} {channel["phase"]}: {channel["spent"] ?? channel["accepted"]} of {channel["deposit"]}, {channel["callRefunds"]} "
+                + $"refunded";
         var paying = (await _api.CallAsync("micropayments.channel.list"))!.AsArray().Select(c => c!).ToList();
         var receiving = (await payee.CallAsync("micropayments.channel.list"))["result"]!
             .AsArray()

@@ -6,7 +6,9 @@ using Nethereum.ABI.FunctionEncoding;
 
 namespace Hyperspace.Tests.Chain;
 
-/// <summary>What is written for chains, byte for byte as viem 2.58 writes it; <c>ViemChainTests</c> has more, where viem can be installed.</summary>
+/// <summary>
+/// Compares ABI and transaction encodings byte for byte with those of viem 2.58. <c>ViemChainTests</c> has more cases, which require viem to be installed.
+/// </summary>
 public class AbiTests
 {
     [Fact]

@@ -12,7 +12,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Chain;
 
-/// <summary>The chain actor against anvil. What it sends are mints, so a balance tells how often each was executed.</summary>
+/// <summary>Tests the chain actor against anvil. Every transaction mints one token unit, so the balance shows how often transactions were executed.</summary>
 public sealed class ChainActorTests
 {
     private static readonly byte[] Minted = Enumerable.Repeat((byte)0xaa, 20).ToArray();
@@ -178,7 +178,7 @@ public sealed class ChainActorTests
         public Task<ulong> NonceAsync() =>
             Chain.Node.TransactionCountAsync(Engine.Services.GetRequiredService<PeerIdentity>().Wallet.Address, pending: false, default);
 
-        /// <summary>The node has it, in no block.</summary>
+        /// <summary>Returns whether the node has the transaction but has not mined it yet.</summary>
         public async Task<bool> IsWaitingAsync(string hash) =>
             await Chain.AskAsync("eth_getTransactionByHash", hash) is { ValueKind: System.Text.Json.JsonValueKind.Object } transaction
             && transaction.GetProperty("blockNumber").ValueKind == System.Text.Json.JsonValueKind.Null;
@@ -205,7 +205,7 @@ public sealed class ChainActorTests
         public IEvmNode? NodeOf(ulong chainId) => nodes.NodeOf(chainId) is { } node ? wrap(node) : null;
     }
 
-    /// <summary>Loses some questions, and some answers.</summary>
+    /// <summary>A node that randomly loses requests and responses when it is sent a transaction.</summary>
     private sealed class UnclearNode(IEvmNode node) : IEvmNode
     {
         private static readonly Random Random = new(5);
@@ -235,13 +235,13 @@ public sealed class ChainActorTests
 
             if (fate == 0)
             {
-                throw new IOException("The question was lost.");
+                throw new IOException("The request was lost.");
             }
 
             await node.SendRawTransactionAsync(raw, cancellationToken);
             if (fate == 1)
             {
-                throw new IOException("The answer was lost.");
+                throw new IOException("The response was lost.");
             }
         }
 

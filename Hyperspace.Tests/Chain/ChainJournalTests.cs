@@ -16,7 +16,7 @@ public class ChainJournalTests
         ["chain-rejected:1"] = new ChainEvents.Rejected("close-1", "NotPayee", At),
     };
 
-    // Frozen: what is in somebody's journal is read for ever.
+    // Do not change these bytes: events in existing journals must stay readable.
     [Theory]
     [InlineData("chain-submitted:1", "0a07636c6f73652d311085421a14111111111111111111111111111111111111111122020102288081dcb5b9b592ef08")]
     [InlineData(

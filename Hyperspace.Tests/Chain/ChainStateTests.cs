@@ -7,8 +7,7 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Tests.Chain;
 
 /// <summary>
-/// Whatever is lost, repeated, forgotten, reorganised or cut off by a crash: each intent is executed at most once, and in the end exactly
-/// once.
+/// Checks that each intent is executed at most once, and eventually exactly once, despite lost and duplicated messages, mempool evictions, reorgs and crashes.
 /// </summary>
 public class ChainStateTests
 {
@@ -134,7 +133,7 @@ public class ChainStateTests
         Assert.Empty(Look(101, 1).Events);
         Assert.Empty(Look(140, 1).Events);
 
-        // The chain took it back: it is sent again, and the count starts anew.
+        // A reorg freed the nonce: the transaction is resent and the block count restarts.
         Assert.Equal(["a"], Look(141, 0).Send);
         Assert.Empty(Look(142, 1).Events);
         Assert.Empty(Look(142 + 65, 1).Events);
@@ -176,7 +175,7 @@ public class ChainStateTests
         public IChainReader? Find(ulong chainId) => chainId == Id ? new EvmChainReader(All[0], null!) : null;
     }
 
-    /// <summary>One history of a peer and a chain, driven by a seed.</summary>
+    /// <summary>A seeded random simulation of a peer and a chain.</summary>
     private sealed class History(int seed)
     {
         private readonly Random _random = new(seed);
@@ -244,8 +243,8 @@ public class ChainStateTests
 
         public void Advance(TimeSpan by) => _now += by;
 
-        /// <param name="crash">1: before the journal, 2: after it, 3: after the first transaction was sent.</param>
-        /// <param name="lost">0: what is sent does not arrive; 1: it does, but nobody hears of it.</param>
+        /// <param name="crash">When to crash: 1 before persisting, 2 after persisting, 3 after sending the first transaction.</param>
+        /// <param name="lost">The message to lose: 0 for the transaction, 1 for the node's response.</param>
         public void Round(int crash = 0, int lost = 2)
         {
             if (_state.Ask(OneChain.Id) is not { } questions)
@@ -284,7 +283,7 @@ public class ChainStateTests
             }
         }
 
-        /// <summary>Nothing more goes wrong.</summary>
+        /// <summary>Runs without further faults until every intent is final, then checks the outcome.</summary>
         public void Finish()
         {
             for (var i = 0; i < 2000 && !_state.Open.IsEmpty; i++)
@@ -310,7 +309,7 @@ public class ChainStateTests
 
         private void Persist(IChainEvent happened)
         {
-            // Through the bytes: what the journal cannot keep is lost.
+            // Round-trip through the serialized form, so that data that the journal cannot store is lost.
             var written = (IChainEvent)ChainJournal.Format.FromBytes(ChainJournal.Format.ManifestOf(happened), ChainJournal.Format.ToBytes(happened));
             Journal.Add(written);
             _state = _state.Apply(written);

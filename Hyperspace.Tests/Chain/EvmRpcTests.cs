@@ -6,7 +6,7 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Tests.Chain;
 
-/// <summary>Our JSON-RPC client against a node that misbehaves: nothing is read that was not said, and no secret gets out.</summary>
+/// <summary>Tests the JSON-RPC client against a misbehaving node. Responses are parsed strictly, and errors never leak secrets.</summary>
 public sealed class EvmRpcTests
 {
     private const string Secret = "s3cr3t-key-of-mine";
@@ -16,12 +16,12 @@ public sealed class EvmRpcTests
     [InlineData("""{"jsonrpc":"2.0","id":ID,"result":"0x010"}""", "quantity")]
     [InlineData("""{"jsonrpc":"2.0","id":ID,"result":"0x"}""", "quantity")]
     [InlineData("""{"jsonrpc":"2.0","id":ID,"result":16}""", "quantity")]
-    [InlineData("""{"jsonrpc":"2.0","id":ID,"result":"0x10000000000000000"}""", "too large")]
+    [InlineData("""{"jsonrpc":"2.0","id":ID,"result":"0x10000000000000000"}""", "exceeds 64 bits")]
     [InlineData("""{"jsonrpc":"2.0","id":ID,"result":"-0x1"}""", "quantity")]
-    [InlineData("""{"jsonrpc":"2.0","id":99999,"result":"0x10"}""", "no JSON-RPC")]
-    [InlineData("""{"jsonrpc":"2.0","id":ID}""", "no JSON-RPC")]
-    [InlineData("""[]""", "no JSON-RPC")]
-    [InlineData("""<html>""", "without JSON-RPC")]
+    [InlineData("""{"jsonrpc":"2.0","id":99999,"result":"0x10"}""", "invalid JSON-RPC response")]
+    [InlineData("""{"jsonrpc":"2.0","id":ID}""", "invalid JSON-RPC response")]
+    [InlineData("""[]""", "invalid JSON-RPC response")]
+    [InlineData("""<html>""", "without a JSON-RPC response")]
     [InlineData("""{"jsonrpc":"2.0","id":ID,"error":{"code":-32000,"message":"bad key s3cr3t-key-of-mine at /v2/S3CR3T-KEY-OF-MINE"}}""", "bad key …")]
     public async Task An_answer_is_read_strictly(string body, string? error)
     {
@@ -56,11 +56,11 @@ public sealed class EvmRpcTests
         await node.DisposeAsync();
         using var away = new EvmRpc(node.Options);
         var gone = await Assert.ThrowsAsync<IOException>(() => away.BlockNumberAsync(default));
-        Assert.Contains("cannot be reached", gone.Message, StringComparison.Ordinal);
+        Assert.Contains("is unreachable", gone.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("127.0.0.1", gone.Message, StringComparison.Ordinal);
         await using var silent = new OddNode(_ => null);
         using var waiting = new EvmRpc(silent.Options, TimeSpan.FromMilliseconds(100));
-        Assert.Contains("no answer within", (await Assert.ThrowsAsync<IOException>(() => waiting.BlockNumberAsync(default))).Message, StringComparison.Ordinal);
+        Assert.Contains("did not respond within", (await Assert.ThrowsAsync<IOException>(() => waiting.BlockNumberAsync(default))).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class EvmRpcTests
         Assert.Equal("reverted without a reason", RevertReason.Of([]));
     }
 
-    /// <summary>Answers the chain id, then what it is told to; nothing at all for null.</summary>
+    /// <summary>A node that returns its chain ID and otherwise a scripted response. A null response leaves the request unanswered.</summary>
     private sealed class OddNode : IAsyncDisposable
     {
         private readonly HttpListener _listener = new();
@@ -143,7 +143,7 @@ public sealed class EvmRpcTests
                 }
                 catch (HttpListenerException)
                 {
-                    // The client hung up on an answer that was too long.
+                    // The client disconnected because the response was too large.
                 }
             }
         }

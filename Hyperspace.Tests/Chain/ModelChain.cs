@@ -5,8 +5,7 @@ using Hyperspace.Actors.Identity;
 namespace Hyperspace.Tests.Chain;
 
 /// <summary>
-/// A chain with one account, in memory: a mempool that replaces only for a tenth more and forgets what it likes, blocks, and
-/// reorganisations.
+/// An in-memory chain with one account, blocks and reorgs. Its mempool requires a 10% fee increase for a replacement and may evict any transaction.
 /// </summary>
 internal sealed class ModelChain
 {
@@ -33,16 +32,16 @@ internal sealed class ModelChain
         }
     }
 
-    /// <summary>What was executed, and is not taken back.</summary>
+    /// <summary>The transactions in the current blocks, excluding those removed by a reorg.</summary>
     public IEnumerable<ChainEvents.Signed> Executed => _blocks.SelectMany(b => b.Transactions);
 
-    /// <summary>Only what was journalled may be sent.</summary>
+    /// <summary>Records that a transaction was persisted. Only persisted transactions may be sent.</summary>
     public void Journalled(ChainEvents.Signed signed) => _signed[Hex.Of(signed.Raw.Span)] = signed;
 
-    /// <summary>What a node does with a raw transaction; an error, or null.</summary>
+    /// <summary>Handles a raw transaction as a node would. Returns the error, or null if the transaction was accepted.</summary>
     public string? Send(ReadOnlyMemory<byte> raw)
     {
-        Assert.True(_signed.TryGetValue(Hex.Of(raw.Span), out var transaction), "A transaction was sent before it was journalled.");
+        Assert.True(_signed.TryGetValue(Hex.Of(raw.Span), out var transaction), "A transaction was sent before it was persisted.");
         if (transaction!.Nonce < LatestCount)
         {
             return "nonce too low";
@@ -76,7 +75,7 @@ internal sealed class ModelChain
         _blocks.Add((Keccak256.Hash(BitConverter.GetBytes(++_mined)), block));
     }
 
-    /// <summary>Takes the last blocks back; what was in them waits again, or is forgotten. Other blocks come in their place.</summary>
+    /// <summary>Replaces the last blocks with empty ones. Their transactions return to the mempool or are dropped.</summary>
     public void Reorganise(int depth, Func<bool> forgets)
     {
         depth = Math.Min(depth, _blocks.Count - 1);
@@ -101,7 +100,7 @@ internal sealed class ModelChain
         }
     }
 
-    /// <summary>What a node answers.</summary>
+    /// <summary>Returns the result that a node would return for the query.</summary>
     public ChainQueryResult Answer(ChainQuery questions, GasPrice price, Func<ChainIntent, string?> revert)
     {
         var sightings = new Dictionary<string, MinedTransaction>();
@@ -129,7 +128,7 @@ internal sealed class ModelChain
     }
 }
 
-/// <summary>Signs at no cost; nobody verifies it.</summary>
+/// <summary>A wallet that produces cheap fake signatures, which are never verified.</summary>
 internal sealed class QuickWallet : IWallet
 {
     public ReadOnlyMemory<byte> Address { get; } = Enumerable.Repeat((byte)7, 20).ToArray();

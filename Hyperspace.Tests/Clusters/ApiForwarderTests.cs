@@ -16,7 +16,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>The API's port of a process that stands by, and what is behind it.</summary>
+/// <summary>Tests how a follower forwards connections from its API port to the leader.</summary>
 public sealed class ApiForwarderTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("hyperspace-forwarder-");

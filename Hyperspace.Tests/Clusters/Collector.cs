@@ -3,7 +3,7 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Keeps the messages of a type that it gets.</summary>
+/// <summary>An actor that collects the messages of one type in a queue.</summary>
 internal sealed class Collector<T> : HandlerActor
 {
     public Collector(ConcurrentQueue<T> messages) => Receive<T>(messages.Enqueue);

@@ -14,7 +14,7 @@ using Npgsql;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Who may run a peer, and with what, without the peer.</summary>
+/// <summary>Tests which process may become the leader, and with which data, without starting a full peer.</summary>
 [Collection(PostgresCollection.Name)]
 public sealed class LeaseTests(PostgresServer server) : IDisposable
 {
@@ -90,7 +90,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
             await Eventually.TrueAsync(async () => await PostgresServer.QueryAsync<long>(url, Waiting) == waiting);
         }
 
-        // It gave up once, so that other processes can show themselves there.
+        // The upgrade released its lock request once, so that other processes can write their heartbeats to the table.
         Assert.False(taking.IsCompleted);
         await transaction.RollbackAsync();
         await using var lease = await taking;
@@ -137,7 +137,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
         MakeTwo();
         var (older, newer) = (database with { Formats = ["state/begun:1"] }, database with { Formats = ["state/begun:1", "state/begun:2"] });
 
-        // There and back, until the newer one has run the peer.
+        // Rolling back is possible only until the newer build has been the leader.
         await (await TakeAsync(older, First)).DisposeAsync();
         var lease = await TakeAsync(newer, Second);
         var standing = TakeAsync(older, First);
@@ -165,7 +165,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
         var holders = new HashSet<int> { 0, await PostgresServer.QueryAsync<int>(url, Holder) };
         await PostgresServer.QueryAsync<bool>(url, $"SELECT pg_terminate_backend({holders.Max()})");
 
-        // It connects anew, is refused, and does so again.
+        // The leader reconnects, its write is rejected, and it reconnects again.
         await Eventually.TrueAsync(async () => holders.Add(await PostgresServer.QueryAsync<int>(url, Holder)) && holders.Count >= 4);
         Assert.False(lease.Lost.IsCompleted);
         await PostgresServer.QueryAsync<long>(elsewhere, $"ALTER DATABASE {name} SET default_transaction_read_only = off; SELECT 1::bigint");
@@ -211,7 +211,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
         await File.WriteAllTextAsync(Path.Combine(threads, "earlier.json"), "1");
         await Assert.ThrowsAnyAsync<System.Data.Common.DbException>(() => TakeAsync(url, First));
 
-        // It ran from its files once more before it is to move again.
+        // Simulate another run on the local files before the migration is retried.
         File.Delete(payments);
         var conversation = Path.Combine(threads, "later.json");
         await File.WriteAllTextAsync(conversation, "1");
@@ -249,7 +249,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     private static Task<DatabaseLease> TakeAsync(DatabaseOptions database, string data) =>
         DatabaseLease.TakeAsync(database, data, TimeProvider.System, _ => { }, CancellationToken.None);
 
-    /// <summary>Two directories with one peer's keys, the second one's brought from the first, which was never started.</summary>
+    /// <summary>Creates two data directories with the same keys. The keys are copied from the first directory, whose peer has never been started.</summary>
     private void MakeTwo()
     {
         IdentityStore.LoadOrCreate(First, TimeProvider.System);

@@ -18,14 +18,14 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Tests.Clusters;
 
 /// <summary>
-/// A gateway, its members and other peers in this process, so that a test can look where an entity is. Each has an actor system of its own; they share only
-/// their connections and PostgreSQL. The gateway and each other peer sell <see cref="Tool"/>.
+/// A gateway, its members and other peers inside the test process, so that a test can check where an entity is located. Each has its own actor system, and they
+/// share only network connections and PostgreSQL. The gateway and every other peer sell <see cref="Tool"/>.
 /// </summary>
 internal sealed class LocalCluster : IAsyncDisposable
 {
     public const decimal Price = 0.001m;
 
-    // Each new entity is at a member unless that has more shards, or the entity's shard has its place already.
+    // A new entity is placed on a member unless the member has more shards or the entity's shard is already allocated.
     private const int Attempts = 8;
     private readonly TemporaryDirectories _directories = new();
     private readonly Stack<IAsyncDisposable> _started = new();
@@ -33,7 +33,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public CountingTool Tool { get; private set; } = null!;
 
-    /// <summary>The address of the gateway's database.</summary>
+    /// <summary>The URL of the gateway's database.</summary>
     public string Database { get; private init; } = "";
 
     public Peer Gateway { get; private set; } = null!;
@@ -53,7 +53,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         return cluster;
     }
 
-    /// <summary>Has a process try to join.</summary>
+    /// <summary>Starts a process that tries to join the cluster.</summary>
     public Member Invite(Func<PeerOptions, PeerOptions>? differs = null, Func<GatewayEntry, GatewayEntry>? shown = null)
     {
         var entry = _options.Database!.Status.Gateway!;
@@ -68,7 +68,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         return member;
     }
 
-    /// <summary>Returns when a member has joined, and all regions of the gateway know of it.</summary>
+    /// <summary>Starts a member and waits until it has joined and is known to all shard regions of the gateway.</summary>
     public async Task<Member> JoinAsync()
     {
         var member = Invite();
@@ -85,7 +85,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         return member;
     }
 
-    /// <summary>Another peer, connected to the gateway.</summary>
+    /// <summary>Starts another peer that is connected to the gateway.</summary>
     public Task<Peer> StartOtherAsync() =>
         StartPeerAsync(
             new PeerOptions
@@ -96,10 +96,10 @@ internal sealed class LocalCluster : IAsyncDisposable
             }
         );
 
-    /// <summary>Another peer that has paid for one call, over a channel that is at that member.</summary>
+    /// <summary>Returns another peer that has paid for one call over a channel hosted on the given member.</summary>
     public Task<Peer> BuyerAtAsync(Member member) => OtherAtAsync(member, "payee-channels", other => other.BuyAsync(Gateway, -Tool.Served - 1));
 
-    /// <summary>Another peer that was paid for one call, over a channel that is at that member.</summary>
+    /// <summary>Returns another peer that was paid for one call over a channel hosted on the given member.</summary>
     public Task<Peer> SellerAtAsync(Member member) => OtherAtAsync(member, "payer-channels", other => Gateway.BuyAsync(other, -Tool.Served - 1));
 
     public async ValueTask DisposeAsync()
@@ -124,7 +124,7 @@ internal sealed class LocalCluster : IAsyncDisposable
             }
         }
 
-        throw new InvalidOperationException($"None of {Attempts} channels is at the member.");
+        throw new InvalidOperationException($"None of {Attempts} channels was placed on the member.");
     }
 
     private async Task<Peer> StartPeerAsync(PeerOptions options)
@@ -136,7 +136,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         return peer;
     }
 
-    /// <summary>A whole peer.</summary>
+    /// <summary>A complete peer and its API client.</summary>
     internal sealed class Peer(PeerProcess process, ApiClient api) : IAsyncDisposable
     {
         public PeerProcess Process => process;
@@ -145,7 +145,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
         public ReadOnlyMemory<byte> Wallet => process.Services.GetRequiredService<PeerIdentity>().Wallet.Address;
 
-        /// <summary>The session in which it buys.</summary>
+        /// <summary>The session that pays for the peer's calls.</summary>
         public string Session { get; set; } = "";
 
         public async Task<JsonNode> CallAsync(string method, JsonObject? parameters = null) => (await api.CallAsync(method, parameters ?? []))!;
@@ -167,7 +167,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         public async Task<string> BeginAsync() =>
             (await CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 5 } }))["id"]!.GetValue<string>();
 
-        /// <summary>Calls a tool; the same number again is the same call.</summary>
+        /// <summary>Calls a tool, using the number as the idempotency key.</summary>
         public Task<JsonNode> BuyAsync(Peer seller, int number, string? fail = null, string tool = "count", int timeoutMs = 60_000) =>
             CallAsync(
                 "tool.invoke",
@@ -187,7 +187,7 @@ internal sealed class LocalCluster : IAsyncDisposable
                 }
             );
 
-        /// <summary>The sum of a field over the channels of a side.</summary>
+        /// <summary>Returns the sum of a field over all channels on the given side.</summary>
         public async Task<decimal> SumAsync(string side, string field) =>
             (await CallAsync("micropayments.channel.list"))
                 .AsArray()
@@ -201,7 +201,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>A process that stands by, as far as it is a member.</summary>
+    /// <summary>The cluster member component of a follower process.</summary>
     internal sealed class Member : IAsyncDisposable
     {
         private readonly ClusterMember _member;
@@ -214,7 +214,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
         public ProcessStatus Status { get; }
 
-        /// <summary>Why it does not join.</summary>
+        /// <summary>The reason why the process cannot join, or null if none was reported.</summary>
         public string? Said { get; private set; }
 
         public IServiceProvider Services => _member.Services!;
@@ -228,7 +228,7 @@ internal sealed class LocalCluster : IAsyncDisposable
                 await ClusterSharding.Get(System).ShardRegion("sessions").Ask<CurrentShardRegionState>(GetShardRegionState.Instance, TimeSpan.FromSeconds(20))
             ).Shards.Any(shard => shard.EntityIds.Contains(id));
 
-        /// <summary>As by SIGTERM.</summary>
+        /// <summary>Leaves the cluster gracefully, as on SIGTERM.</summary>
         public Task LeaveAsync() => _member.StopAsync(hasTermEnded: false);
 
         public ValueTask DisposeAsync() => _member.DisposeAsync();

@@ -5,7 +5,7 @@ using Npgsql;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>A PostgreSQL server on a port of loopback, in a temporary directory. For tests and benchmarks: it does not wait for the disk.</summary>
+/// <summary>A PostgreSQL server on a loopback port, with its data in a temporary directory. For tests and benchmarks only, because fsync is disabled.</summary>
 public class LocalPostgres
 {
     private const string Password = "p@ss/#w?rd";
@@ -14,10 +14,10 @@ public class LocalPostgres
     private string? _programs;
     private Process? _server;
 
-    /// <summary>What to do where there is no PostgreSQL.</summary>
-    public const string Missing = "PostgreSQL is not installed; Debian's package is called postgresql.";
+    /// <summary>The message to show when PostgreSQL is not installed.</summary>
+    public const string Missing = "PostgreSQL is not installed. On Debian, install the postgresql package.";
 
-    /// <summary>Starts the server, which is there when this returns; false where PostgreSQL is not installed.</summary>
+    /// <summary>Initializes and starts the server, and waits until it is ready. Returns false if PostgreSQL is not installed.</summary>
     public async Task<bool> TryBeginAsync()
     {
         if ((_programs = FindPrograms()) is null)
@@ -39,7 +39,7 @@ public class LocalPostgres
         return true;
     }
 
-    /// <summary>Makes an empty database.</summary>
+    /// <summary>Creates an empty database and returns its URL.</summary>
     public async Task<string> CreateDatabaseAsync()
     {
         var name = $"peer{Guid.NewGuid():N}";
@@ -50,7 +50,7 @@ public class LocalPostgres
         return $"postgres://ada:{Uri.EscapeDataString(Password)}@127.0.0.1:{_port}/{name}";
     }
 
-    /// <summary>Runs SQL on a database.</summary>
+    /// <summary>Runs SQL on a database and returns the scalar result.</summary>
     public static async Task<T> QueryAsync<T>(string url, string sql)
     {
         await using var connection = new NpgsqlConnection(Hyperspace.Actors.Persistence.Postgres.PostgresConnection.Text(Parse(url), isPooled: false));
@@ -59,17 +59,17 @@ public class LocalPostgres
         return (T)(await command.ExecuteScalarAsync())!;
     }
 
-    /// <summary>An address as the program reads it.</summary>
+    /// <summary>Parses a database URL in the same way as the product.</summary>
     internal static DatabaseUrl Parse(string url) => DatabaseUrl.TryParse(url, out var parsed, out var error) ? parsed : throw new FormatException(error);
 
-    /// <summary>Ends all connections and starts again, as an operator does (fast), or as after a crash.</summary>
+    /// <summary>Closes all connections and restarts the server, using either a fast shutdown or a simulated crash.</summary>
     public async Task RestartAsync(bool isCrash)
     {
         await StopAsync(isCrash ? "-QUIT" : "-INT");
         await StartAsync();
     }
 
-    /// <summary>Stops it.</summary>
+    /// <summary>Stops the server.</summary>
     public async Task StopAsync(string signal = "-INT")
     {
         await RunAsync("kill", signal, $"{_server!.Id}");
@@ -77,17 +77,17 @@ public class LocalPostgres
         _server.Dispose();
     }
 
-    /// <summary>Starts it after <see cref="StopAsync"/>.</summary>
+    /// <summary>Starts the server again after <see cref="StopAsync"/>.</summary>
     public async Task StartAsync()
     {
         string[] options = ["-D", Data, "-h", "127.0.0.1", "-p", $"{_port}", "-k", _directory.FullName, "-c", "fsync=off", "-c", "max_connections=200"];
         _server = Start([.. AsUser, Path.Combine(_programs!, "postgres"), .. options]);
         _ = _server.StandardError.ReadToEndAsync();
         _ = _server.StandardOutput.ReadToEndAsync();
-        await Eventually.TrueAsync(AnswersAsync, what: "the server answers");
+        await Eventually.TrueAsync(AnswersAsync, what: "the server accepts connections");
     }
 
-    /// <summary>Stops it for good.</summary>
+    /// <summary>Stops the server and deletes its data.</summary>
     public async Task EndAsync()
     {
         if (_server is not null)
@@ -134,7 +134,7 @@ public class LocalPostgres
             }
         )!;
 
-    /// <summary>Runs a program to its end, which must be a good one.</summary>
+    /// <summary>Runs a program and asserts that it exits with code 0.</summary>
     public static async Task RunAsync(params IReadOnlyList<string> command)
     {
         using var process = Start(command);

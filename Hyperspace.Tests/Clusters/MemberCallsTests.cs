@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Calls of other peers that the members of a cluster serve.</summary>
+/// <summary>Tests calls from other peers that are served by cluster members.</summary>
 [Collection(PostgresCollection.Name)]
 public class MemberCallsTests(PostgresServer server)
 {
@@ -178,7 +178,7 @@ public class MemberCallsTests(PostgresServer server)
         var calls = buyers.Select((buyer, i) => buyer.BuyAsync(cluster.Gateway, i)).ToList();
         await Eventually.TrueAsync(async () => await cluster.Gateway.SumAsync("payee", "spent") == buyers.Count * LocalCluster.Price);
 
-        // Sessions are moved by the same clock, and nothing holds them.
+        // Sessions are rebalanced on the same timer, and no in-flight call delays them.
         var sessions = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => cluster.Gateway.BeginAsync()));
         var member = await cluster.JoinAsync();
         await Eventually.TrueAsync(async () =>

@@ -15,7 +15,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Sessions and paying channels at the members of a cluster, what members know of their gateway, and who may be one.</summary>
+/// <summary>Tests sessions and payer channels on cluster members, the state that members copy from the gateway, and the requirements for joining.</summary>
 [Collection(PostgresCollection.Name)]
 public class MemberTests(PostgresServer server)
 {
@@ -96,7 +96,7 @@ public class MemberTests(PostgresServer server)
         var region = cluster.Gateway.Process.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.Sessions>();
         LocalCluster.Member member = null!;
 
-        // While shards move to a member, nothing has to be repeated.
+        // Requests need no retry while shards move to a new member.
         await WhileAskedAsync(
             get => region.Ask(get, EngineFixture.Timeout),
             async () =>
@@ -156,13 +156,13 @@ public class MemberTests(PostgresServer server)
     [ThoroughFact]
     public async Task Channels_on_chain_are_funded_and_closed_by_a_member_in_both_directions()
     {
-        Skip.If(await LocalChain.WhyMissingAsync() is not null, "There is no local chain.");
+        Skip.If(await LocalChain.WhyMissingAsync() is not null, "No local chain is available.");
         await using var chain = await LocalChain.StartAsync(808080);
         await using var cluster = await LocalCluster.StartAsync(server, chain.Options);
         var member = await cluster.JoinAsync();
         foreach (var region in (string[])["payer-channels", "payee-channels"])
         {
-            // Two channels in different shards are at different processes.
+            // Two channels in different shards are placed on different processes.
             for (var before = member.ChannelsOf(region); member.ChannelsOf(region) == before; )
             {
                 var other = await cluster.StartOtherAsync();
@@ -206,7 +206,7 @@ public class MemberTests(PostgresServer server)
         var (older, dearer) = (cluster.Invite(shown: entry => entry with { Build = "0" }), cluster.Invite(options => options with { MaxCreditMicro = 1 }));
         var far = cluster.Invite(shown: entry => entry with { Address = entry.Address.Replace("127.0.0.1", "192.0.2.1", StringComparison.Ordinal) });
         await Eventually.TrueAsync(() => older.Said is not null && dearer.Said is not null && far.Said is not null);
-        Assert.Contains("another build", older.Said, StringComparison.Ordinal);
+        Assert.Contains("a different build", older.Said, StringComparison.Ordinal);
         Assert.Contains("--max-credit", dearer.Said, StringComparison.Ordinal);
         Assert.Contains("--cluster-listen", far.Said, StringComparison.Ordinal);
         Assert.Single(Akka.Cluster.Cluster.Get(cluster.Gateway.System).State.Members);

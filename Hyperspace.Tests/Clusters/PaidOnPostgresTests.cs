@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Money between two real processes whose journals are in PostgreSQL.</summary>
+/// <summary>Tests payments between two real processes that store their journals in PostgreSQL.</summary>
 [Collection(PostgresCollection.Name)]
 public class PaidOnPostgresTests(PostgresServer server, ITestOutputHelper output)
 {
@@ -35,16 +35,16 @@ public class PaidOnPostgresTests(PostgresServer server, ITestOutputHelper output
                 ]
         )
         {
-            // Right after the last disturbance all forty might be refused.
+            // Wait for recovery first. Right after the previous fault, all 40 calls might be rejected.
             await pair.UntilAsync("a call is served", () => CallAsync(pair, session, -1));
             var served = pair.Tool.Served;
             var calls = Enumerable.Range(0, 40).Select(i => CallAsync(pair, session, i)).ToList();
             await Eventually.TrueAsync(() => pair.Tool.Served > served);
             await disturb();
-            output.WriteLine($"{(await Task.WhenAll(calls)).Count(ok => ok)} of {calls.Count} calls were answered");
+            output.WriteLine($"{(await Task.WhenAll(calls)).Count(ok => ok)} of {calls.Count} calls succeeded");
         }
 
-        await pair.UntilAsync("nothing is in flight or reserved, and both sides have the same", async () =>
+        await pair.UntilAsync("no payment is in flight or reserved, and both sides agree on the amount", async () =>
             !(await PaidPair.ChannelAsync(pair.Payer, "payer")).InFlight
             && (await pair.SessionAsync(session))["budget"]!["reserved"]!.GetValue<decimal>() == 0
             && (await PaidPair.ChannelAsync(pair.Payer, "payer")).Accepted == (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent
@@ -67,7 +67,7 @@ public class PaidOnPostgresTests(PostgresServer server, ITestOutputHelper output
         }
         catch (Exception e) when (e is CommandException or HttpRequestException or TaskCanceledException)
         {
-            // Calls in flight at a kill fail; what they did to the books is what is tested.
+            // Calls in flight during a kill fail. The test checks only their effect on the ledgers.
             return false;
         }
     }

@@ -17,7 +17,7 @@ using Int32Value = Google.Protobuf.WellKnownTypes.Int32Value;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>The journals in PostgreSQL, with real actors and a real server.</summary>
+/// <summary>Tests the PostgreSQL journals with real actors and a real server.</summary>
 [Collection(PostgresCollection.Name)]
 public class PostgresJournalTests(PostgresServer server, ITestOutputHelper output)
 {
@@ -95,10 +95,10 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         await stop.CancelAsync();
         var all = (await Task.WhenAll(writers)).SelectMany(ids => ids).ToList();
 
-        // The index refuses a second event under a number, so as many events as sessions are each session once.
+        // The unique index rejects duplicate sequence numbers, so equal counts mean that each session was written exactly once.
         Assert.Equal(all.Count, await PostgresServer.QueryAsync<long>(peer.Url, "SELECT count(*) FROM hyperspace.journal"));
         Assert.Equal(all.Count, await PostgresServer.QueryAsync<long>(peer.Url, "SELECT count(DISTINCT persistence_id) FROM hyperspace.journal"));
-        output.WriteLine($"{all.Count} sessions, {before} of them before the server was back");
+        output.WriteLine($"{all.Count} sessions, {before} of them created before the restart completed");
     }
 
     [ThoroughFact]
@@ -107,7 +107,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         await using var peer = await PeerAsync();
         await BeginAsync(peer.Engine, new SessionId("ses_before"));
 
-        // The connection that holds the lock breaks, and another process is faster.
+        // Break the connection that holds the lock, and let another process acquire the lock first.
         await PostgresServer.QueryAsync<object>(
             peer.Url,
             """
@@ -149,7 +149,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         Assert.Equal("deleted", await notes.Ask<string>("delete", EngineFixture.Timeout));
         await notes.GracefulStop(EngineFixture.Timeout);
 
-        // The number of the last event is not given out again.
+        // The last sequence number is not reused.
         notes = system.ActorOf(Props.Create(() => new Counter("counter")));
         Assert.Equal((0, 1203L), await notes.Ask<(int, long)>("state", EngineFixture.Timeout));
         Assert.Equal(1, await PostgresServer.QueryAsync<long>(peer.Url, "SELECT count(*) FROM hyperspace.payments_journal"));
@@ -204,7 +204,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
 
     private sealed record CountedNumber(int Number);
 
-    /// <summary>Counts what it is told, in the payments journal.</summary>
+    /// <summary>An actor that counts its messages in the payments journal.</summary>
     private sealed class Counter : ReceivePersistentActor
     {
         private int _count;

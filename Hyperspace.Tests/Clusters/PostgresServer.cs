@@ -1,16 +1,16 @@
 namespace Hyperspace.Tests.Clusters;
 
 /// <summary>
-/// The tests' server, which ends with them. <c>.ci/run</c> installs the program; where it is missing, the tests say so.
+/// The PostgreSQL fixture, which stops when its tests finish. <c>.ci/run</c> installs PostgreSQL. If it is missing, the tests are skipped with that reason.
 /// </summary>
 public sealed class PostgresServer : LocalPostgres, IAsyncLifetime
 {
     private bool _isThere;
 
-    /// <summary>Starts the server; it is there when this returns.</summary>
+    /// <summary>Starts the server and waits until it is ready.</summary>
     public async Task InitializeAsync() => _isThere = Thorough.IsOn && await TryBeginAsync();
 
-    /// <summary>Makes an empty database. The test is skipped where there is no PostgreSQL.</summary>
+    /// <summary>Creates an empty database, or skips the test if PostgreSQL is not available.</summary>
     public Task<string> CreateAsync()
     {
         Skip.If(!_isThere, Missing);
@@ -20,7 +20,7 @@ public sealed class PostgresServer : LocalPostgres, IAsyncLifetime
     public Task DisposeAsync() => EndAsync();
 }
 
-/// <summary>Tests that share the server, one after the other: some restart it.</summary>
+/// <summary>The tests that share the PostgreSQL server. They run sequentially because some of them restart it.</summary>
 [CollectionDefinition(Name)]
 public sealed class PostgresCollection : ICollectionFixture<PostgresServer>
 {

@@ -7,7 +7,7 @@ using Hyperspace.Tests.Engine;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Calls between the processes of a peer, here of a gateway to itself.</summary>
+/// <summary>Tests calls between the processes of a peer, using a gateway that calls itself.</summary>
 public sealed class ProcessCallsTests : IAsyncLifetime
 {
     private EngineFixture _engine = null!;

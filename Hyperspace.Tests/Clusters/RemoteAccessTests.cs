@@ -19,7 +19,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Other actor systems, with the sample's code, at a real peer.</summary>
+/// <summary>Tests access to a real peer from external actor systems, using the sample's client code.</summary>
 public sealed class RemoteAccessTests : IAsyncLifetime
 {
     private static readonly TimeSpan Short = TimeSpan.FromSeconds(2);
@@ -100,7 +100,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
         await using var client = new PeerConnection(_peer.RemoteAddress!, key);
         await Assert.ThrowsAsync<InvalidOperationException>(() => client.AskAsync<SessionInfo>(get));
 
-        // It knows the peer, and the peer does not know it.
+        // This client trusts the peer's certificate, but the peer does not know the client's key.
         var strangers = new RemoteClients(Path.Combine(_directory.FullName, "stranger"));
         Directory.CreateDirectory(Path.Combine(_directory.FullName, "stranger"));
         File.Copy(Path.Combine(Data, RemoteClients.CertificateFile), Path.Combine(_directory.FullName, "stranger", RemoteClients.CertificateFile));
@@ -112,7 +112,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
         new RemoteClients(Data).Withdraw("orders");
         await Eventually.TrueAsync(() => IsCutOffAsync(client));
 
-        // The others are served on.
+        // Other clients are still served.
         await using var other = new PeerConnection(_peer.RemoteAddress!, KeyOf("billing"));
         await Assert.ThrowsAsync<InvalidOperationException>(() => other.AskAsync<SessionInfo>(get));
     }
@@ -167,7 +167,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
         using var system = ActorSystem.Create("starting");
         var actor = system.ActorOf(Props.Create(() => new RemoteApiActor(api, starting, NullLogger.Instance)));
         var refused = await actor.Ask<RequestRefused>(new GetSession { SessionId = "ses_none" }, TimeSpan.FromSeconds(10));
-        Assert.Equal((ErrorCodes.PeerUnreachable, "The peer is starting; try again in a moment."), (refused.Code, refused.Message));
+        Assert.Equal((ErrorCodes.PeerUnreachable, "The peer is still starting. Try again shortly."), (refused.Code, refused.Message));
         await system.Terminate();
     }
 
@@ -176,7 +176,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     {
         var result = await Cli.RunAsync(null, "akka", "allow", "orders", Path.Combine(_directory.FullName, "none", "orders.pfx"), "--data", Data);
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains("'orders' is not let in", result.Errors, StringComparison.Ordinal);
+        Assert.Contains("'orders' was not granted access", result.Errors, StringComparison.Ordinal);
         Assert.Empty(new RemoteClients(Data).Read());
     }
 

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Processes of one peer on machines whose clocks differ.</summary>
+/// <summary>Tests the processes of one peer on machines with clock skew.</summary>
 [Collection(PostgresCollection.Name)]
 public class SharedClockTests(PostgresServer server)
 {

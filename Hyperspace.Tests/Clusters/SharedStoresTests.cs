@@ -20,7 +20,7 @@ using Hyperspace.Tests.Reputation;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>The stores of a peer in its database: what a process has whose data directory had nothing but the keys.</summary>
+/// <summary>Tests that a process whose data directory contains only the keys recovers the peer's stores from the database.</summary>
 [Collection(PostgresCollection.Name)]
 public sealed class SharedStoresTests(PostgresServer server) : IDisposable
 {
@@ -29,7 +29,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
 
     public void Dispose() => _directories.Dispose();
 
-    /// <summary>A table that is added and not named would be empty after a takeover, and nothing would say so.</summary>
+    /// <summary>A new table that is not listed as shared would silently be empty after a failover.</summary>
     [Fact]
     public void All_tables_of_the_stores_are_in_the_database_but_the_full_text_index()
     {
@@ -121,7 +121,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var options = await OptionsAsync();
         await RunAsync(options, async api =>
         {
-            // All stores are open after it.
+            // This opens all stores.
             await RecordAsync(api);
             await using var blocker = PostgresConnection.Open(options.Database!.Url);
             var transaction = await blocker.BeginTransactionAsync();
@@ -187,7 +187,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await RunAsync(options with { Database = null }, api => api.CallAsync("memory.store", new JsonObject { ["content"] = "from files" }));
         await RunAsync(Elsewhere(options), api => api.CallAsync("memory.store", new JsonObject { ["content"] = "acknowledged" }));
         var refused = await Assert.ThrowsAsync<CommandException>(() => PeerProcess.StartAsync(options, 0, default));
-        Assert.Contains("make the database anew", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("recreate the database", refused.Message, StringComparison.Ordinal);
         await using var kept = new NoteStore(options.DataDirectory);
         Assert.Single(kept.Load(null));
     }
@@ -201,7 +201,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var run = await RunAsync(options, RecordAsync);
         foreach (var name in (string[])[NoteStore.FileName, ExperienceFile.FileName, MatrixStore.FileName, ShownPrices.FileName])
         {
-            // The first page says what the file is; the second is of a table, and is not read when it is opened.
+            // The first page is the file header. The second page belongs to a table and is not read when the file is opened.
             var path = Path.Combine(options.DataDirectory, name);
             SqliteFile.Open(path, "PRAGMA wal_checkpoint(TRUNCATE)").Dispose();
             using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write);
@@ -211,7 +211,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await RunAsync(options, api => HasAllAsync(api, run));
     }
 
-    /// <summary>Those versions kept copies of whole files, and beside them what they had acknowledged since.</summary>
+    /// <summary>Older versions stored copies of whole files, plus the records that they had acknowledged since the last copy.</summary>
     [ThoroughFact]
     public async Task What_an_older_version_left_in_the_database_is_taken_over_once()
     {
@@ -258,7 +258,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         };
     }
 
-    /// <summary>A note, a vote and a run. Returns the run's id.</summary>
+    /// <summary>Records a note, a vote and a run, and returns the run's ID.</summary>
     private static async Task<string> RecordAsync(ApiClient api)
     {
         await api.CallAsync("memory.store", new JsonObject { ["content"] = "The harbour opens at six." });
@@ -272,7 +272,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         return (await api.CallAsync("selfImproving.recordTrajectory", run))!["trajectoryId"]!.GetValue<string>();
     }
 
-    /// <summary>Votes once more. Returns how many votes of this peer there are then.</summary>
+    /// <summary>Casts a vote and returns the peer's new vote count.</summary>
     internal static async Task<int> VoteAsync(ApiClient api) =>
         (
             await api.CallAsync(

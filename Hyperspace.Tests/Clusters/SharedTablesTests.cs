@@ -6,11 +6,11 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>The rows of a store between the files of processes and a real database, without a peer.</summary>
+/// <summary>Tests the replication of a store's rows between the processes' files and a real database, without a peer.</summary>
 [Collection(PostgresCollection.Name)]
 public sealed class SharedTablesTests(PostgresServer server) : IDisposable
 {
-    // The kinds of keys that the stores have.
+    // Covers every kind of primary key that the stores use.
     private const string Schema = """
         CREATE TABLE IF NOT EXISTS named (number INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, value);
         CREATE TABLE IF NOT EXISTS pairs (value, b BLOB NOT NULL, a TEXT NOT NULL, PRIMARY KEY (a, b)) WITHOUT ROWID;
@@ -61,7 +61,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
                 }
             }
 
-            // What a process has in its file only when it is killed.
+            // Simulate changes that exist only in the local file when the process is killed.
             writer.Dispose();
             Change(file, random);
         }
@@ -79,7 +79,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
         file.Execute("INSERT INTO plain VALUES ('old')");
         await Eventually.TrueAsync(() => Follow(database, second).Contains("old", StringComparison.Ordinal));
 
-        // Reading this row again would fail.
+        // Corrupt the row, so that reading it again would fail.
         await RunAsync(@"UPDATE hyperspace.store_rows SET content = '\xff'");
         file.Execute("INSERT INTO plain VALUES ('new')");
         await writer.SaveAsync();
@@ -154,13 +154,13 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
         Assert.Equal(ContentOf(second), Follow(database, first));
         Assert.DoesNotContain("lost", ContentOf(first), StringComparison.Ordinal);
 
-        // It may be all that is left of it.
+        // The old file is set aside because it may be the only remaining copy of the data.
         var kept = _directories.Next();
         File.Move(Assert.Single(Directory.GetFiles(first, "*.aside")), Path.Combine(kept, Store.FileName));
         Assert.Contains("lost", ContentOf(kept), StringComparison.Ordinal);
     }
 
-    /// <summary>As when a replica of the database that was behind takes its place.</summary>
+    /// <summary>This happens when the database fails over to a lagging replica.</summary>
     [ThoroughTheory]
     [InlineData(true)]
     [InlineData(false)]
@@ -200,7 +200,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
             await writer.SaveAsync();
         }
 
-        // Waiting for the lock would have ended with a warning.
+        // Waiting for the lock would have logged a warning.
         writer.Dispose();
         Assert.Empty(warnings);
     }
@@ -212,7 +212,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
         var (first, database) = (_directories.Next(), await NextTermAsync());
         await File.WriteAllTextAsync(Path.Combine(first, Store.FileName), new string('-', 4096));
         var refused = Assert.Throws<DatabaseException>(() => new Replicas([Store], first, _ => { }).MoveInto(database, default));
-        Assert.Contains($"{Store.FileName} is damaged", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"{Store.FileName} is corrupt", refused.Message, StringComparison.Ordinal);
     }
 
     [ThoroughFact]
@@ -231,7 +231,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
 
     private static void Change(SqliteConnection file, Random random)
     {
-        // Also what a text or a key of PostgreSQL can't hold.
+        // Includes values that a PostgreSQL text column or index key cannot hold.
         string[] names = ["a", "b", "", "nul\0in it", "ünï😀", Convert.ToHexString([.. Enumerable.Range(0, 4_000).Select(i => (byte)new Random(i).Next())])];
         object[] values = [DBNull.Value, 0L, long.MinValue, 0.1, "text", "", "nul\0in it", Array.Empty<byte>(), new byte[] { 0, 255 }];
         string[] statements =

@@ -10,7 +10,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Agents beside processes that stand by, each of which asks its own machine's API.</summary>
+/// <summary>Tests agents that call the local API of a follower process.</summary>
 [Collection(PostgresCollection.Name)]
 public class StandbyApiTests(PostgresServer server)
 {
@@ -37,16 +37,16 @@ public class StandbyApiTests(PostgresServer server)
                 var data = directory.CreateSubdirectory(name).FullName;
                 ClusterKeys.Read(Path.Combine(directory.FullName, "first")).WriteTo(data);
 
-                // The first has this port by right: nobody is told to end it.
+                // The leader legitimately uses this port, so the doctor must not suggest stopping it.
                 var doctor = await Cli.RunAsync(shared, "doctor", "--data", data, "--listen", first.Listen.Split("/p2p/")[0]);
-                Assert.Contains("No peer runs", doctor.Output, StringComparison.Ordinal);
-                Assert.DoesNotContain("End that program", doctor.Output, StringComparison.Ordinal);
+                Assert.Contains("No peer is running", doctor.Output, StringComparison.Ordinal);
+                Assert.DoesNotContain("Stop that program", doctor.Output, StringComparison.Ordinal);
                 standing.Add(StartAsync(name));
                 await Eventually.TrueAsync(() => File.Exists(Path.Combine(data, PeerLocation.UrlFileName)), 60);
                 agents.Add(ApiClient.ForDataDirectory(data));
             }
 
-            // What the first one begins is the same peer's at the second.
+            // A session that one agent begins is visible to the other, because both use the same peer.
             var session = (await agents[0].CallAsync("state.begin", JsonNode.Parse("""{ "budget": { "max": 1 } }""")!.AsObject()))!["id"]!.GetValue<string>();
             async Task<bool> CallsAsync(ApiClient agent, int number) =>
                 (await agent.CallAsync("tool.invoke", Call(toolId, session, number)))!["ok"]!.GetValue<bool>();
@@ -56,13 +56,13 @@ public class StandbyApiTests(PostgresServer server)
             Assert.Contains(first.PeerId, (await Cli.RunAsync(null, "status", "--data", second)).Output, StringComparison.Ordinal);
             var link = (await Cli.RunAsync(null, "dashboard", "--no-open", "--data", second)).Output;
             Assert.StartsWith($"{agents[0].Address.Url}", link, StringComparison.Ordinal);
-            Assert.Contains("stands by", (await Cli.RunAsync(null, "stop", "--data", second)).Errors, StringComparison.Ordinal);
+            Assert.Contains("is a follower", (await Cli.RunAsync(null, "stop", "--data", second)).Errors, StringComparison.Ordinal);
 
             first.Kill();
             foreach (var (number, agent) in agents.Index())
             {
-                // The call that was under way when the connection broke may fail.
-                await Eventually.TrueOfAsync("the agent's next call works", () => CallsAsync(agent, 10 + number), (first.Name, first));
+                // A call that was in flight when the connection broke may fail.
+                await Eventually.TrueOfAsync("the agent's next call succeeds", () => CallsAsync(agent, 10 + number), (first.Name, first));
                 using var http = new HttpClient { BaseAddress = agent.Address.Url };
                 await Eventually.TrueAsync(async () => (await http.GetAsync("readyz")).IsSuccessStatusCode);
                 agent.Dispose();

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>What the processes of a peer say to each other, and which of them runs the next call.</summary>
+/// <summary>Tests the framing between the processes of a peer and the choice of the process that runs the next call.</summary>
 public class StandbyLinkTests
 {
     private readonly FakeTimeProvider _time = new();
@@ -19,7 +19,7 @@ public class StandbyLinkTests
     [InlineData(3)]
     public async Task A_connection_is_over_after_a_frame_that_is_none(int length)
     {
-        // The last one has the length that it says, and is no message.
+        // In the last case the length prefix is correct, but the payload is not a valid message.
         var bytes = new byte[] { 0, 0, 0, 0, 0xff, 0xff, 0xff };
         BinaryPrimitives.WriteInt32BigEndian(bytes, length);
         await using var link = new StandbyLink(new MemoryStream(bytes), _time);
@@ -66,7 +66,7 @@ public class StandbyLinkTests
         Assert.Null(processes.Take("server").Process);
         Assert.True(processes.TryAdd(other));
 
-        // One runs here.
+        // One call is now running locally.
         var there = processes.Take("server");
         Assert.Same(other, there.Process);
         Assert.Null(processes.Take("server").Process);
@@ -90,7 +90,7 @@ public class StandbyLinkTests
         Assert.Equal(ToolLimits.StandbyCalls, places.Count(place => place.Process is not null));
     }
 
-    /// <summary>Takes everything and gives nothing.</summary>
+    /// <summary>A stream that accepts all writes and never returns data.</summary>
     private sealed class SilentStream : MemoryStream
     {
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

@@ -8,7 +8,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>A peer of two real processes on PostgreSQL sells a tool of an MCP server, which both of them run.</summary>
+/// <summary>Tests a peer with two real processes on PostgreSQL that sells a tool of an MCP server. Both processes run the server.</summary>
 [Collection(PostgresCollection.Name)]
 public class StandbyProcessesTests(PostgresServer server, McpPartner partner) : IClassFixture<McpPartner>
 {
@@ -66,11 +66,11 @@ public class StandbyProcessesTests(PostgresServer server, McpPartner partner) : 
             var other = (await MembersAsync()).Single(member => !member.IsActive).ProcessId;
             var here = CallAsync("wait");
             await Eventually.SeenAsync(MembersAsync, members => members[0].Calls == 1);
-            await pair.UntilAsync("a call runs at the other process", async () =>
+            await pair.UntilAsync("a call runs on the follower", async () =>
                 (await CallAsync("where"))!["content"]!.GetValue<string>().EndsWith($" {other}", StringComparison.Ordinal)
             );
 
-            // Both are paid, and one of them fails with its process.
+            // Both calls are paid. One of them fails when its process is killed.
             var there = CallAsync("wait");
             await Eventually.SeenAsync(MembersAsync, members => members.All(member => member.Calls == 1));
             var status = await Cli.RunAsync(shared, "cluster", "status", "--json", "--data", pair.PayeeData);

@@ -12,7 +12,7 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Calls of an MCP server that run at a process that stands by: both sides in one process, with a real server on each.</summary>
+/// <summary>Tests MCP calls that run on a follower. The leader and the follower share the test process, and each has a real MCP server.</summary>
 public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetime
 {
     private const string Where = "working.where";
@@ -68,7 +68,7 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
     [SkippableFact]
     public async Task While_its_server_starts_there_a_call_runs_here_and_then_there()
     {
-        // No call fails or waits meanwhile.
+        // No call fails or waits while the follower's server starts.
         await StartBothAsync();
         Assert.Equal(64, (await _bridge.CallAsync("working.compute", new { rounds = 3 })).Content.Length);
         Assert.Empty(_said);
@@ -108,13 +108,13 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
         var tls = ClusterCertificate.Client(foreign);
         await Assert.ThrowsAsync<AuthenticationException>(() => ConnectAsync(tls));
 
-        // One that takes any listener for its own is not let in all the same.
+        // A client that accepts any server certificate is still rejected.
         tls.RemoteCertificateValidationCallback = (_, _, _, _) => true;
         Assert.False(await ConnectAsync(tls));
         Assert.True(await ConnectAsync(ClusterCertificate.Client(own)));
     }
 
-    /// <summary>Whether the listener says something after the handshake: to a process of its peer it shows itself every other second.</summary>
+    /// <summary>Returns whether the listener sends data after the handshake. It sends a heartbeat to an authenticated process every two seconds.</summary>
     private async Task<bool> ConnectAsync(SslClientAuthenticationOptions options)
     {
         using var client = new TcpClient();
@@ -132,7 +132,9 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
         }
     }
 
-    /// <summary>Has one call run here until the end, so that the next one runs at the process that stands by as soon as its server has started there.</summary>
+    /// <summary>
+    /// Occupies the leader with one call until the test ends, so that the next call runs on the follower as soon as the follower's server has started.
+    /// </summary>
     private async Task StartBothAsync()
     {
         var spec = _partner.Node("working-server.mjs");

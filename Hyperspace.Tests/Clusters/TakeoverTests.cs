@@ -17,7 +17,7 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Three real processes of one peer, of which one runs it.</summary>
+/// <summary>Tests failover between up to three real processes of one peer.</summary>
 [Collection(PostgresCollection.Name)]
 public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
 {
@@ -48,7 +48,7 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
 
         Assert.DoesNotContain(standing, peer => peer.IsCompleted);
 
-        // Those that stand by have the stores before they need them.
+        // Followers mirror the stores before they need them.
         await Eventually.TrueAsync(() => Enumerable.Range(1, 2).All(i => File.Exists(Path.Combine($"{pair.PayeeData}-{i}", "memory.db"))));
         var runs = new List<string>();
         foreach (var isKilled in (bool[])[true, false])
@@ -78,17 +78,17 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
 
             await pair.UntilAsync("the payer is served again", async () => (await pair.InvokeAsync(session, 1))!["ok"]!.GetValue<bool>());
             output.WriteLine(
-                $"{(isKilled ? "killed" : "stopped")}: another process was ready after {ready.TotalSeconds:0.0} s, and served after "
+                $"{(isKilled ? "killed" : "stopped")}: the new leader was ready after {ready.TotalSeconds:0.0} s and served a call after "
                     + $"{gap.Elapsed.TotalSeconds:0.0} s"
             );
         }
 
-        await pair.UntilAsync("both sides have the same", async () =>
+        await pair.UntilAsync("both sides agree on the amount", async () =>
             !(await PaidPair.ChannelAsync(pair.Payer, "payer")).InFlight
             && (await PaidPair.ChannelAsync(pair.Payer, "payer")).Accepted == (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent
         );
 
-        // What a process acknowledged and had in files of its own is there, too.
+        // Data that earlier leaders acknowledged and stored in their local files is also available.
         var notes = (await pair.Payee.Api.CallAsync("memory.list"))!.AsArray();
         Assert.Equal(["killed: False", "killed: True"], notes.Select(note => note!["content"]!.GetValue<string>()));
         foreach (var run in runs)
@@ -116,7 +116,7 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
         ClusterKeys.Read(first).WriteTo(second);
         var standing = ChildPeer.StartAsync(new ChildPeerOptions("second", second) { Environment = shared }, CancellationToken.None);
         await Eventually.TrueAsync(async () =>
-            File.Exists(second + ".log") && (await File.ReadAllTextAsync(second + ".log")).Contains("Standing by", StringComparison.Ordinal)
+            File.Exists(second + ".log") && (await File.ReadAllTextAsync(second + ".log")).Contains("Running as a follower", StringComparison.Ordinal)
         );
         await PostgresServer.RunAsync("kill", "-STOP", $"{hanging.ProcessId}");
         try
@@ -179,8 +179,8 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
         var (own, other) = (directory.Next(), directory.Next());
         ClusterKeys.Read(options.DataDirectory).WriteTo(own);
         IdentityStore.LoadOrCreate(other, TimeProvider.System);
-        Assert.Contains("has the keys of", await RefusalAsync(other, ClusterName), StringComparison.Ordinal);
-        Assert.Contains("give --cluster shop", await RefusalAsync(own, "shoe"), StringComparison.Ordinal);
+        Assert.Contains("contains the keys of peer", await RefusalAsync(other, ClusterName), StringComparison.Ordinal);
+        Assert.Contains("Pass --cluster shop", await RefusalAsync(own, "shoe"), StringComparison.Ordinal);
         Assert.Contains($"process {Environment.ProcessId}", await RefusalAsync(own, null), StringComparison.Ordinal);
     }
 

@@ -1,6 +1,6 @@
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Data directories of one test, removed together.</summary>
+/// <summary>The data directories of one test, which are deleted together on disposal.</summary>
 internal sealed class TemporaryDirectories : IDisposable
 {
     private readonly DirectoryInfo _parent = Directory.CreateTempSubdirectory("hyperspace-cluster-");

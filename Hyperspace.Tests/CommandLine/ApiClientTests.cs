@@ -17,7 +17,7 @@ public class ApiClientTests
         silent.Start();
         using var client = new ApiClient(new Uri($"http://{silent.LocalEndpoint}/"), "token", TimeSpan.FromMilliseconds(100));
         var error = await Assert.ThrowsAsync<CommandException>(() => client.CallAsync("node.info"));
-        Assert.Contains("did not answer node.info", error.Message, StringComparison.Ordinal);
+        Assert.Contains("did not respond within", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -47,6 +47,6 @@ public class ApiClientTests
         File.WriteAllText(Path.Combine(directory.FullName, PeerLocation.TokenFileName), token);
         var error = Assert.Throws<CommandException>(() => ApiClient.ForDataDirectory(directory.FullName));
         directory.Delete(recursive: true);
-        Assert.Contains("cannot be read", error.Message, StringComparison.Ordinal);
+        Assert.Contains("Cannot read the peer's API address and token", error.Message, StringComparison.Ordinal);
     }
 }

@@ -33,23 +33,23 @@ public class ChainsFileTests
     }
 
     [Theory]
-    [InlineData("""{""", "not JSON")]
-    [InlineData("""{}""", "chains is no list")]
-    [InlineData("""{"chain":[]}""", "There is no member 'chain'; did you mean 'chains'?")]
-    [InlineData("""{"chains":[1]}""", "chains[0]: is no object")]
+    [InlineData("""{""", "not valid JSON")]
+    [InlineData("""{}""", "chains must be an array")]
+    [InlineData("""{"chain":[]}""", "Unknown member 'chain'. Did you mean 'chains'?")]
+    [InlineData("""{"chains":[1]}""", "chains[0]: expected a JSON object")]
     [InlineData("""{"chains":[{"chain":"base"}]}""", "rpcUrl is missing")]
-    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"key-123"}]}""", "rpcUrl is no http")]
+    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"key-123"}]}""", "rpcUrl must be an http")]
     [InlineData("""{"chains":[{"chain":"base","rpcUrl":"env:HYPERSPACE_TEST_UNSET"}]}""", "HYPERSPACE_TEST_UNSET")]
-    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","chainId":1}]}""", "base is chain 8453")]
+    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","chainId":1}]}""", "the ID of base is 8453")]
     [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","escrow":"0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAeD"}]}""", "checksum")]
-    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","escrow":"0x12"}]}""", "no address")]
+    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","escrow":"0x12"}]}""", "not a valid address")]
     [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","confirmations":-1}]}""", "confirmations")]
     [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","confirmations":1.5}]}""", "confirmations")]
-    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","escrwo":"0x"}]}""", "There is no member 'escrwo'; did you mean 'escrow'?")]
+    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a","escrwo":"0x"}]}""", "Unknown member 'escrwo'. Did you mean 'escrow'?")]
     [InlineData("""{"chains":[{"chain":"a1","rpcUrl":"http://a"}]}""", "token is missing")]
     [InlineData("""{"chains":[{"chain":"x","rpcUrl":"http://a"}]}""", "chainId is missing")]
-    [InlineData("""{"chains":[{"chain":"x","chainId":0,"rpcUrl":"http://a"}]}""", "chainId is no whole number")]
-    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a"},{"chain":"base","rpcUrl":"http://b"}]}""", "twice")]
+    [InlineData("""{"chains":[{"chain":"x","chainId":0,"rpcUrl":"http://a"}]}""", "chainId must be an integer")]
+    [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a"},{"chain":"base","rpcUrl":"http://b"}]}""", "listed more than once")]
     public void What_is_wrong_is_named_and_no_url_repeated(string text, string named)
     {
         var wrong = Assert.Throws<CommandException>(() => ChainsFile.Parse(text, "f"));

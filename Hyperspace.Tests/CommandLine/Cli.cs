@@ -3,7 +3,7 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>The program as a shell runs it: a process of its own, with a clean environment of <c>HYPERSPACE_</c> variables.</summary>
+/// <summary>Runs the CLI as a child process, without inheriting any <c>HYPERSPACE_</c> environment variables.</summary>
 internal static class Cli
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
@@ -40,7 +40,7 @@ internal static class Cli
         return await EndAsync(process);
     }
 
-    /// <summary>Waits for the end of a process, and kills it when it does not come.</summary>
+    /// <summary>Waits for a process to exit, and kills it on timeout.</summary>
     public static async Task<CliResult> EndAsync(Process process)
     {
         var output = process.StandardOutput.ReadToEndAsync();
@@ -60,5 +60,5 @@ internal static class Cli
     }
 }
 
-/// <summary>How a run of the program ended and what it wrote.</summary>
+/// <summary>The exit code, standard output and standard error of a CLI run.</summary>
 internal sealed record CliResult(int ExitCode, string Output, string Errors);

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>The verbs that ask a running peer.</summary>
+/// <summary>Tests the commands that call a running peer.</summary>
 public sealed class ClientVerbTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Fact]
@@ -95,10 +95,10 @@ public sealed class ClientVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
         string[] common = ["--data", peer.DataDirectory];
         Assert.Contains("find-pages", (await Cli.RunAsync(null, ["discover", "handbook", .. common])).Output, StringComparison.Ordinal);
         var told = await Cli.RunAsync(null, ["discover", "handbook", "--max-price", "0.001", .. common]);
-        Assert.Equal(new CliResult(0, "1 fits, above maxPrice 0.001 USDC." + Environment.NewLine, ""), told);
+        Assert.Equal(new CliResult(0, "1 tool matches, above maxPrice 0.001 USDC." + Environment.NewLine, ""), told);
         Assert.Contains("hyperspace connect", (await Cli.RunAsync(null, ["discover", "kubernetes", .. common])).Output, StringComparison.Ordinal);
 
-        // Who reads JSON gets the announced array.
+        // With --json, standard output is still the documented array.
         var json = await Cli.RunAsync(null, ["discover", "kubernetes", "--min-score", "0.5", "--json", .. common]);
         Assert.Equal(("[]" + Environment.NewLine, true), (json.Output, json.Errors.Contains("hyperspace connect", StringComparison.Ordinal)));
 

@@ -2,10 +2,10 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>What <c>hyperspace completion bash</c> prints, in a bash that is asked as the Tab key asks it.</summary>
+/// <summary>Tests the script from <c>hyperspace completion bash</c> by simulating the Tab key in bash.</summary>
 public class CompletionTests
 {
-    /// <summary>The Tab key gives the function the line, the place in it, and the words.</summary>
+    /// <summary>A script that simulates the Tab key by passing the line, the cursor position and the words to the completion function.</summary>
     private const string Tab = """
         hyperspace() { dotnet "$program" "$@"; }
         source <(hyperspace completion bash)
@@ -25,7 +25,7 @@ public class CompletionTests
     [InlineData("hyperspace fetch http", "")]
     public async Task Bash_completes_verbs_options_and_their_values(string line, string completed)
     {
-        Skip.If((await Shell.RunAsync("command -v bash", new Dictionary<string, string>())).ExitCode != 0, "There is no bash here.");
+        Skip.If((await Shell.RunAsync("command -v bash", new Dictionary<string, string>())).ExitCode != 0, "bash is not installed.");
         var environment = new Dictionary<string, string>
         {
             ["PATH"] = Environment.GetEnvironmentVariable("PATH")!,

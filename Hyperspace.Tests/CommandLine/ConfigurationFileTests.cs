@@ -39,12 +39,12 @@ public sealed class ConfigurationFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("""{""", "not JSON")]
-    [InlineData("""[]""", "no object")]
-    [InlineData("""{"bootstraps":[]}""", "There is no setting 'bootstraps'; did you mean 'bootstrap'?")]
-    [InlineData("""{"profile":"lite"}""", "profile: 'lite' is not a profile")]
-    [InlineData("""{"profile":{}}""", "profile is neither a text")]
-    [InlineData("""{"mdns":"yes"}""", "mdns is neither true nor false")]
+    [InlineData("""{""", "not valid JSON")]
+    [InlineData("""[]""", "expected a JSON object")]
+    [InlineData("""{"bootstraps":[]}""", "Unknown setting 'bootstraps'. Did you mean 'bootstrap'?")]
+    [InlineData("""{"profile":"lite"}""", "profile: invalid profile 'lite'")]
+    [InlineData("""{"profile":{}}""", "profile must be a string")]
+    [InlineData("""{"mdns":"yes"}""", "mdns must be true or false")]
     public async Task What_is_wrong_with_the_file_is_told_with_its_name_and_the_environment_goes_before_it(string text, string named)
     {
         await File.WriteAllTextAsync(FileName, text);

@@ -20,10 +20,10 @@ public class EmbedderOptionTests
         {
             var text = $"ONNX= {folder.FullName}";
             Assert.Null(EmbedderOption.Parse(text, null, out var error));
-            Assert.Contains("no model.onnx and no vocab.txt", error, StringComparison.Ordinal);
+            Assert.Contains("model.onnx and vocab.txt not found in", error, StringComparison.Ordinal);
             File.WriteAllText(Path.Combine(folder.FullName, "model.onnx"), "");
             Assert.Null(EmbedderOption.Parse(text, null, out error));
-            Assert.Contains("there is no vocab.txt in", error, StringComparison.Ordinal);
+            Assert.Contains("vocab.txt not found in", error, StringComparison.Ordinal);
             File.WriteAllText(Path.Combine(folder.FullName, "vocab.txt"), "");
             Assert.Equal(new OnnxModel(folder.FullName), EmbedderOption.Parse(text, null, out error));
             Assert.Empty(error);
@@ -39,7 +39,7 @@ public class EmbedderOptionTests
     }
 
     [Theory]
-    [InlineData("onnx=", "names no folder")]
+    [InlineData("onnx=", "the model folder is missing or invalid")]
     [InlineData("bge-small", "onnx=FOLDER")]
     [InlineData("openai=http://127.0.0.1/v1", "model=NAME")]
     [InlineData("openai=http://user:sk-secret@127.0.0.1/v1,model=x", "HYPERSPACE_MODEL_KEY")]

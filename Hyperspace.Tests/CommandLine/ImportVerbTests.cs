@@ -4,7 +4,7 @@ using Hyperspace.Tests.Transcripts;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary><c>hyperspace learn import</c> against a running peer, in a home with transcripts of Claude Code and Codex.</summary>
+/// <summary>Tests <c>hyperspace learn import</c> against a running peer, with Claude Code and Codex transcripts in the home directory.</summary>
 public sealed class ImportVerbTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>, IDisposable
 {
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("hyperspace-home-");
@@ -17,7 +17,7 @@ public sealed class ImportVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
 
         var shown = await ImportAsync();
         Assert.Contains("[redacted:path].py", shown, StringComparison.Ordinal);
-        Assert.Contains("add --yes", shown, StringComparison.Ordinal);
+        Assert.Contains("Pass --yes", shown, StringComparison.Ordinal);
         Assert.Contains("Nothing was recorded.", shown, StringComparison.Ordinal);
         Assert.Empty((await KnownAsync("code-change")).AsArray());
 

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>packaging/install.sh, fetched from a web server on loopback and run in a home directory of its own.</summary>
+/// <summary>Tests packaging/install.sh by downloading it from a loopback web server and running it in a temporary home directory.</summary>
 public sealed class InstallTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-install-");
@@ -135,7 +135,7 @@ public sealed class InstallTests : IAsyncLifetime
     [ThoroughFact]
     public async Task The_real_program_starts_from_the_archive_and_from_the_Debian_package()
     {
-        // The build of these tests; it differs from a release in needing .NET.
+        // Use the build under test. Unlike a release, it requires .NET to be installed.
         var built = Path.GetDirectoryName(typeof(PeerProcess).Assembly.Location)!.Replace("Hyperspace.Tests", "Hyperspace.Host", StringComparison.Ordinal);
         _environment["DPKG_DEB_COMPRESSOR_TYPE"] = "none";
         await PackAsync(built);
@@ -144,17 +144,17 @@ public sealed class InstallTests : IAsyncLifetime
         var version = await Shell.OutputAsync($"{Command} --version", _environment);
         Assert.StartsWith("0.", version, StringComparison.Ordinal);
 
-        // An MCP client is told the link: the program's own folder goes with an update.
+        // MCP clients are configured with the symlink, because an upgrade removes the versioned folder.
         Assert.Contains($"\"command\":\"{Command}\"", await Shell.OutputAsync($"{Command} mcp install", _environment), StringComparison.Ordinal);
 
         var package = Directory.EnumerateFiles(Released, "*.deb").SingleOrDefault();
-        Skip.If(package is null, "There is no dpkg-deb here.");
+        Skip.If(package is null, "dpkg-deb is not installed.");
         var root = Path.Combine(_directory.FullName, "root");
         await Shell.OutputAsync($"dpkg-deb -x {package} {root}", _environment);
         Assert.Equal(version, await Shell.OutputAsync($"{root}/usr/bin/hyperspace --version", _environment));
-        Skip.If((await Shell.RunAsync("command -v systemd-analyze", _environment)).ExitCode != 0, "There is no systemd here.");
+        Skip.If((await Shell.RunAsync("command -v systemd-analyze", _environment)).ExitCode != 0, "systemd is not installed.");
 
-        // It looks for the program where the unit says it is.
+        // systemd-analyze checks that the program exists at the path in the unit file.
         var unit = await File.ReadAllTextAsync(Path.Combine(root, "usr", "lib", "systemd", "system", "hyperspace.service"));
         var moved = Path.Combine(_directory.FullName, "hyperspace.service");
         await File.WriteAllTextAsync(moved, unit.Replace("=/usr/bin/", $"={root}/usr/bin/", StringComparison.Ordinal));
@@ -166,7 +166,7 @@ public sealed class InstallTests : IAsyncLifetime
 
     private Task InstallAsync() => Shell.OutputAsync($"curl -fsSL {Url}/install.sh | sh", _environment);
 
-    /// <summary>Releases a stand-in that tells its version, and on <c>stop</c> leaves a file.</summary>
+    /// <summary>Releases a stub program that prints its version and creates a file on <c>stop</c>.</summary>
     private async Task ReleaseAsync(string version, string first = "")
     {
         var folder = Directory.CreateDirectory(Path.Combine(_directory.FullName, "program")).FullName;
@@ -181,7 +181,7 @@ public sealed class InstallTests : IAsyncLifetime
 
     private Task PackAsync(string folder)
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "packaging/release.sh wants GNU tar.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "packaging/release.sh requires GNU tar.");
         return Shell.OutputAsync($"{Root()}/packaging/release.sh {folder} {RuntimeInformation.RuntimeIdentifier} {Released} {Url}", _environment);
     }
 }

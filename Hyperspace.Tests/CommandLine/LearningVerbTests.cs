@@ -4,13 +4,13 @@ using Hyperspace.Tests.Host;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>The verbs of learning, the matrix and reputation, each as a shell runs it.</summary>
+/// <summary>Tests the learning, matrix and reputation commands by running the CLI as a child process.</summary>
 public sealed class LearningVerbTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     private const string TaskType = "greeting";
     private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
 
-    // What it tells, the verb reputation tells with its reasons.
+    // The reputation command shows the same data, together with the reasons.
     private static readonly string[] WithoutVerb = ["reputation.get"];
     private static readonly string[] ForTheBuild = ["api-docs"];
 
@@ -21,7 +21,7 @@ public sealed class LearningVerbTests(PeerProcessFixture peer) : IClassFixture<P
         Assert.Contains(TaskType, await TextAsync("task-types"), StringComparison.Ordinal);
         var dry = await TextAsync("record", Run("mail jane@example.org", 1), "--dry-run");
         Assert.Contains("[redacted:email]", dry, StringComparison.Ordinal);
-        Assert.Contains("nothing was recorded", dry, StringComparison.Ordinal);
+        Assert.Contains("Nothing was recorded.", dry, StringComparison.Ordinal);
         Assert.Empty((await JsonAsync("trajectories", TaskType)).AsArray());
 
         var failed = (await JsonAsync("record", Run("say hello", 0)))["trajectoryId"]!.GetValue<string>();

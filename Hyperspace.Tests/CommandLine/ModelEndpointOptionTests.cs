@@ -20,12 +20,12 @@ public class ModelEndpointOptionTests
     }
 
     [Theory]
-    [InlineData("gpt", "names no model")]
-    [InlineData("openai=http://127.0.0.1/v1", "names no model")]
-    [InlineData("openai=http://127.0.0.1/v1,model=", "names no model")]
-    [InlineData("bard=http://127.0.0.1/v1,model=x", "names no model")]
-    [InlineData("openai=ftp://127.0.0.1/v1,model=x", "no address")]
-    [InlineData("openai=127.0.0.1:80,model=x", "no address")]
+    [InlineData("gpt", "invalid model specification")]
+    [InlineData("openai=http://127.0.0.1/v1", "invalid model specification")]
+    [InlineData("openai=http://127.0.0.1/v1,model=", "invalid model specification")]
+    [InlineData("bard=http://127.0.0.1/v1,model=x", "invalid model specification")]
+    [InlineData("openai=ftp://127.0.0.1/v1,model=x", "invalid model URL")]
+    [InlineData("openai=127.0.0.1:80,model=x", "invalid model URL")]
     [InlineData("openai=http://user:sk-secret@127.0.0.1/v1,model=x", "HYPERSPACE_MODEL_KEY")]
     [InlineData("openai=http://127.0.0.1/v1?key=sk-secret,model=x", "HYPERSPACE_MODEL_KEY")]
     public void Anything_else_is_an_error_that_says_what_to_do_and_repeats_no_secret(string text, string expected)
@@ -65,6 +65,6 @@ public class ModelEndpointOptionTests
                 Bullet("d", "others", "Rest."),
             ])
         );
-        Assert.StartsWith("Nothing yet", PlaybookCommand.Text([]), StringComparison.Ordinal);
+        Assert.StartsWith("The playbook is empty", PlaybookCommand.Text([]), StringComparison.Ordinal);
     }
 }

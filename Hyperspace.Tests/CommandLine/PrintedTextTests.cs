@@ -4,7 +4,7 @@ using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>What strangers wrote, as a terminal gets it.</summary>
+/// <summary>Tests how untrusted text is escaped for the terminal.</summary>
 public class PrintedTextTests
 {
     private const string Hostile = "ok\u001b[2J\ncontextId ctx_forged\u202e\u009b1m\u2028\U000E0041";
@@ -50,7 +50,7 @@ public class PrintedTextTests
             LearningCommands.ContextText(context).ReplaceLineEndings("\n").Split('\n')
         );
         (context["bullets"], context["exemplars"]) = (new JsonArray(), new JsonArray());
-        Assert.StartsWith("Nothing yet", LearningCommands.ContextText(context), StringComparison.Ordinal);
+        Assert.StartsWith("The playbook is empty", LearningCommands.ContextText(context), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>What a seller does from the command line.</summary>
+/// <summary>Tests the commands for selling tools.</summary>
 public sealed class SellerVerbTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
@@ -15,7 +15,7 @@ public sealed class SellerVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
         Assert.Equal($"Offered as {peer.PeerId}/sum for 0.01 USDC.{Environment.NewLine}", added);
         await RunAsync("tools", "price", "sum", "0.02");
         var again = await Cli.RunAsync(null, "tools", "add", "sum", "Adds more.", "--url", site.Urls.First() + "/sum", "--data", peer.DataDirectory);
-        Assert.Contains("To replace it give a price", again.Errors, StringComparison.Ordinal);
+        Assert.Contains("Pass a price to replace the tool", again.Errors, StringComparison.Ordinal);
         var listed = JsonNode.Parse(await RunAsync("tools", "--json"))!.AsArray().Single(tool => tool!["name"]!.GetValue<string>() == "sum")!;
         Assert.Equal(0.02m, listed["price"]!.GetValue<decimal>());
         Assert.Equal("[]", (await RunAsync("income", "--by", "tool", "--since", "2026-01-01", "--json")).Trim());
@@ -35,12 +35,12 @@ public sealed class SellerVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     }
 
     [Theory]
-    [InlineData("backup no/such/folder.zip", "could not be written")]
-    [InlineData("incmoe --by tool", "did you mean 'income'?")]
-    [InlineData("tools prize sum 1", "did you mean 'price'?")]
-    [InlineData("income --bye tool", "did you mean '--by'?")]
-    [InlineData("cluster export keys", "Start the peer here with --database")]
-    [InlineData("income --since yesterday", "give one as 2026-12-31")]
+    [InlineData("backup no/such/folder.zip", "Cannot write the backup")]
+    [InlineData("incmoe --by tool", "Did you mean 'income'?")]
+    [InlineData("tools prize sum 1", "Did you mean 'price'?")]
+    [InlineData("income --bye tool", "Did you mean '--by'?")]
+    [InlineData("cluster export keys", "start the peer here with --database")]
+    [InlineData("income --since yesterday", "Specify a date such as 2026-12-31")]
     public async Task A_slip_is_answered_with_one_sentence(string line, string words)
     {
         var told = await Cli.RunAsync(null, [.. line.Split(' '), "--data", peer.DataDirectory]);

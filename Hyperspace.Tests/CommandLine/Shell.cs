@@ -2,12 +2,12 @@ using System.Diagnostics;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>Commands of a shell, in an environment that has only what is given.</summary>
+/// <summary>Runs shell commands with only the specified environment variables.</summary>
 internal static class Shell
 {
-    /// <summary>Runs a script by <c>sh -c</c> and waits for its end.</summary>
-    /// <param name="script">The script.</param>
-    /// <param name="environment">All variables but <c>PATH</c>, which has the system's commands unless it is given.</param>
+    /// <summary>Runs a script with <c>sh -c</c> and waits for it to exit.</summary>
+    /// <param name="script">The script to run.</param>
+    /// <param name="environment">The environment variables. <c>PATH</c> defaults to the system directories.</param>
     public static async Task<CliResult> RunAsync(string script, IReadOnlyDictionary<string, string> environment)
     {
         var start = new ProcessStartInfo("/bin/sh", ["-c", script])
@@ -27,11 +27,11 @@ internal static class Shell
         return await Cli.EndAsync(process);
     }
 
-    /// <summary>Runs a script that has to end well, and gives what it printed.</summary>
+    /// <summary>Runs a script, asserts that it exits with code 0, and returns its standard output.</summary>
     public static async Task<string> OutputAsync(string script, IReadOnlyDictionary<string, string> environment)
     {
         var result = await RunAsync(script, environment);
-        Assert.True(result.ExitCode == 0, $"{script} ended with {result.ExitCode}: {result.Output}{result.Errors}");
+        Assert.True(result.ExitCode == 0, $"{script} exited with code {result.ExitCode}: {result.Output}{result.Errors}");
         return result.Output;
     }
 }

@@ -112,17 +112,17 @@ public sealed class StartAndStopTests : IDisposable
     [ThoroughFact]
     public async Task A_peer_in_the_background_keeps_its_directory_to_its_owner_and_says_how_it_is_stopped()
     {
-        // As a peer that was killed leaves it.
+        // Simulate the URL file that a killed peer leaves behind.
         PrivateFiles.MakeDirectory(Data);
         var url = Path.Combine(Data, PeerLocation.UrlFileName);
         await File.WriteAllTextAsync(url, "http://127.0.0.1:1/");
         using var old = new StreamReader(new FileStream(url, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
         var started = await Cli.RunAsync(null, ["start", "--detach", "--data", Data, "--api-port", "0", "--listen", "/ip4/127.0.0.1/tcp/0"]);
 
-        // Whoever waits for the file reads a whole address: it is replaced, never written into.
+        // The file is replaced instead of overwritten in place, so a reader always sees a complete URL.
         Assert.Equal("http://127.0.0.1:1/", await old.ReadToEndAsync());
         var stopped = await Cli.RunAsync(null, "stop", "--data", Data);
-        Assert.Contains($"'hyperspace stop --data {Data}' ends it", started.Output, StringComparison.Ordinal);
+        Assert.Contains($"Stop it with 'hyperspace stop --data {Data}'", started.Output, StringComparison.Ordinal);
         Assert.Equal(0, stopped.ExitCode);
         if (!OperatingSystem.IsWindows())
         {

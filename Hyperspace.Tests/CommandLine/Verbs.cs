@@ -5,10 +5,10 @@ using Hyperspace.Host.Cli.Net;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>The program's verbs as its parser has them, without a process.</summary>
+/// <summary>The CLI's command tree, for tests that use the parser without starting a process.</summary>
 internal static class Verbs
 {
-    /// <summary>What the program parses.</summary>
+    /// <summary>Creates the root command that the CLI parses.</summary>
     public static RootCommand Root()
     {
         var root = new RootCommand { CommonOptions.Data, CommonOptions.Json };
@@ -17,7 +17,7 @@ internal static class Verbs
         return root;
     }
 
-    /// <summary>All that are no groups of others, each with the words that it is called by.</summary>
+    /// <summary>Returns all commands that have no subcommands, each with its path.</summary>
     public static IEnumerable<(IReadOnlyList<string> Path, Command Verb)> Below(Command command, params IReadOnlyList<string> path) =>
         command.Subcommands.Count == 0 ? [(path, command)] : command.Subcommands.SelectMany(inner => Below(inner, [.. path, inner.Name]));
 }

@@ -22,16 +22,16 @@ public sealed class BackgroundWorkTests : IDisposable
             Assert.Empty(BackgroundWork.Of(_peer).Underway);
             work.Report(3, 10);
             _time.Advance(TimeSpan.FromSeconds(0.1));
-            Assert.Equal("Indexing the documents of /docs: 3 of 10, 2 s so far", Assert.Single(BackgroundWork.Of(_peer).Underway).ToString());
+            Assert.Equal("Indexing the documents of /docs: 3 of 10, 2 s elapsed", Assert.Single(BackgroundWork.Of(_peer).Underway).ToString());
             Assert.Empty(_log);
             said = "fetching";
             _time.Advance(TimeSpan.FromSeconds(8));
-            Assert.Equal(["Indexing the documents of /docs: 3 of 10, 10 s so far. It said last: fetching"], _log);
+            Assert.Equal(["Indexing the documents of /docs: 3 of 10, 10 s elapsed. Last output: fetching"], _log);
             _time.Advance(TimeSpan.FromSeconds(1));
         }
 
         Assert.Empty(BackgroundWork.Of(_peer).Underway);
-        Assert.Equal("Indexing the documents of /docs: ended after 11 s", _log[^1]);
+        Assert.Equal("Indexing the documents of /docs: finished after 11 s", _log[^1]);
         _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal(2, _log.Count);
     }

@@ -26,7 +26,7 @@ public class KnownNamesTests
     {
         var said = KnownNames.Refuse([new string('x', 1_000_000)], Known, "parameter")!;
         Assert.InRange(said.Length, 1, 300);
-        Assert.EndsWith("there are toolId, params, sessionId, maxPrice, timeoutMs.", said, StringComparison.Ordinal);
+        Assert.EndsWith("Expected one of: toolId, params, sessionId, maxPrice, timeoutMs.", said, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using Hyperspace.Tests.Host;
 
 namespace Hyperspace.Tests.Dashboard;
 
-/// <summary>Who gets in at <c>/</c> of a real peer, and who does not.</summary>
+/// <summary>Tests authentication for the dashboard at <c>/</c> of a real peer.</summary>
 public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>, IDisposable
 {
     private readonly HttpClient _browser = new(new SocketsHttpHandler { UseCookies = false }) { BaseAddress = peer.Api };

@@ -11,11 +11,11 @@ public sealed class DoctorVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     {
         var told = await Cli.RunAsync(null, "doctor", "--data", peer.DataDirectory);
         Assert.True(told.ExitCode == 0, told.Output + told.Errors);
-        Assert.StartsWith("warning  bootstrap: This peer is connected to no other, and has no bootstrap address.", told.Output, StringComparison.Ordinal);
-        Assert.Contains("well     parts, disk, permission, mcp", told.Output, StringComparison.Ordinal);
+        Assert.StartsWith("warning  bootstrap: This peer has no connections and no bootstrap address.", told.Output, StringComparison.Ordinal);
+        Assert.Contains("healthy  parts, disk, permission, mcp", told.Output, StringComparison.Ordinal);
 
         var status = await Cli.RunAsync(null, "status", "--data", peer.DataDirectory);
-        Assert.Contains("1: run 'hyperspace doctor'", status.Output, StringComparison.Ordinal);
+        Assert.Contains("1 (run 'hyperspace doctor' for details)", status.Output, StringComparison.Ordinal);
     }
 
     [Fact]

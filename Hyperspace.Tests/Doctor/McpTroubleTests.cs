@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Doctor;
 
-/// <summary>MCP servers that cannot be used, as <c>hyperspace doctor</c> tells it.</summary>
+/// <summary>Tests how <c>hyperspace doctor</c> reports unusable MCP servers.</summary>
 public sealed class McpTroubleTests : IAsyncDisposable
 {
     private readonly McpServers _servers = new(TimeProvider.System);
@@ -28,7 +28,7 @@ public sealed class McpTroubleTests : IAsyncDisposable
 
         _token = "Bearer another-token";
         var finding = await FindAsync(spec);
-        Assert.Equal("The MCP server 'mail' refuses its credentials; as a rule its token has expired.", finding!.Problem);
+        Assert.Equal("MCP server 'mail' rejected the configured credentials. The token has probably expired.", finding!.Problem);
         Assert.Contains("new token", finding.Remedy, StringComparison.Ordinal);
     }
 
@@ -38,13 +38,13 @@ public sealed class McpTroubleTests : IAsyncDisposable
         var spec = new McpServerSpec("stdio:///no/such/command", [], new Dictionary<string, string>());
         _servers.Add(spec);
         var finding = await FindAsync(spec);
-        Assert.StartsWith("The MCP server 'mail' cannot be used, and so its tools: ", finding!.Problem, StringComparison.Ordinal);
+        Assert.StartsWith("MCP server 'mail' and its tools are unavailable: ", finding!.Problem, StringComparison.Ordinal);
         Assert.Contains("/no/such/command", finding.Problem, StringComparison.Ordinal);
     }
 
     private async Task<Finding?> FindAsync(McpServerSpec spec) => PeerDiagnosis.Of(await _servers.CheckAsync(spec.Key, "mail"));
 
-    /// <summary>As little of MCP as a client needs that asks for tools.</summary>
+    /// <summary>Implements the minimum of MCP that a client needs to list tools.</summary>
     private async Task<IResult> ServeAsync(HttpRequest request)
     {
         if (request.Headers.Authorization != _token)

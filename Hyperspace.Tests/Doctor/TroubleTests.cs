@@ -16,7 +16,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Doctor;
 
-/// <summary>Troubles that operators have, each made for real, and the sentence that <c>hyperspace doctor</c> names it by.</summary>
+/// <summary>Reproduces common operational problems and checks the finding that <c>hyperspace doctor</c> reports for each.</summary>
 public sealed class TroubleTests : IAsyncLifetime
 {
     private const long PlentyOfRoom = 1L << 40;
@@ -37,7 +37,7 @@ public sealed class TroubleTests : IAsyncLifetime
     public async Task A_peer_that_does_not_run_is_named_with_how_to_start_it()
     {
         var finding = Assert.Single(await LookAsync(Options()));
-        Assert.Equal($"No peer runs on {_directory.FullName}.", finding.Problem);
+        Assert.Equal($"No peer is running on {_directory.FullName}.", finding.Problem);
         Assert.Contains("hyperspace start", finding.Remedy, StringComparison.Ordinal);
     }
 
@@ -46,7 +46,7 @@ public sealed class TroubleTests : IAsyncLifetime
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow() + TimeSpan.FromMinutes(60.5));
         var finding = await FindAsync("clock", Options(await OtherAsync(clock)));
-        Assert.StartsWith("This machine's clock is 1 h 0 min behind that of the only connected peer", finding.Problem, StringComparison.Ordinal);
+        Assert.StartsWith("This machine's clock is 1 h 0 min behind the clock of the only connected peer", finding.Problem, StringComparison.Ordinal);
         Assert.Contains("timedatectl", finding.Remedy, StringComparison.Ordinal);
     }
 
@@ -55,20 +55,20 @@ public sealed class TroubleTests : IAsyncLifetime
     {
         var peer = PeerIdOf(9);
         var dead = await FindAsync("bootstrap", Options(At(FreePort(), peer)));
-        Assert.EndsWith("cannot be reached: nobody listens on port " + dead.Problem.Split('/')[4] + " there.", dead.Problem, StringComparison.Ordinal);
+        Assert.EndsWith($"Cannot reach the bootstrap peer /ip4/127.0.0.1/tcp/{dead.Problem.Split('/')[4]}/p2p/{peer}: nothing is listening on port " + dead.Problem.Split('/')[4] + ".", dead.Problem, StringComparison.Ordinal);
 
         var other = await OtherAsync(TimeProvider.System);
         var renamed = await FindAsync("bootstrap", Options(other.WithoutPeer().WithPeer(peer)));
-        Assert.EndsWith($"cannot be reached: another peer answers there, {other.PeerId}.", renamed.Problem, StringComparison.Ordinal);
+        Assert.EndsWith($"Cannot reach the bootstrap peer {other.WithoutPeer().WithPeer(peer)}: a different peer ({other.PeerId}) is listening at that address.", renamed.Problem, StringComparison.Ordinal);
 
-        // As of somebody who takes the port of the API for that of the peer.
+        // Simulate a user who mistakes the API port for the libp2p port.
         await using var site = await LoopbackSite.StartAsync(s => s.MapGet("/", () => "hello"));
         var port = new Uri(site.Urls.First()).Port;
         var program = await FindAsync("bootstrap", Options(At(port, peer)));
-        Assert.EndsWith($"cannot be reached: what answers on port {port} is no peer.", program.Problem, StringComparison.Ordinal);
+        Assert.EndsWith($"Cannot reach the bootstrap peer {At(port, peer)}: the service on port {port} is not a libp2p peer.", program.Problem, StringComparison.Ordinal);
         Assert.Contains("7421", program.Remedy, StringComparison.Ordinal);
         Assert.Contains(
-            "usual port of a peer's local API",
+            "default port of the local API",
             NetworkFindings.Bootstrap(At(7420, peer), new DialFailure(DialProblem.NoLibp2p, "", default), isAlone: true).Remedy,
             StringComparison.Ordinal
         );
@@ -81,28 +81,28 @@ public sealed class TroubleTests : IAsyncLifetime
         other.Start();
         var port = ((IPEndPoint)other.LocalEndpoint).Port;
         var api = await FindAsync("ports", Options(), port);
-        Assert.StartsWith($"The API's port {port} cannot be used: ", api.Problem, StringComparison.Ordinal);
+        Assert.StartsWith($"Cannot use API port {port}: the port is in use by ", api.Problem, StringComparison.Ordinal);
         if (OperatingSystem.IsLinux())
         {
-            Assert.Contains($"(process {Environment.ProcessId}) has it", api.Problem, StringComparison.Ordinal);
+            Assert.Contains($"(process {Environment.ProcessId}).", api.Problem, StringComparison.Ordinal);
         }
 
         var listen = await FindAsync("ports", Options() with { Listen = [Multiaddr.Parse($"/ip4/127.0.0.1/tcp/{port}")] });
-        Assert.StartsWith($"The peer cannot listen on /ip4/127.0.0.1/tcp/{port}: ", listen.Problem, StringComparison.Ordinal);
+        Assert.StartsWith($"Cannot listen on /ip4/127.0.0.1/tcp/{port}: ", listen.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_database_that_does_not_answer_is_named()
     {
         var database = new DatabaseOptions(Clusters.LocalPostgres.Parse($"postgres://127.0.0.1:{FreePort()}/peer"));
-        Assert.Contains("cannot be reached", (await FindAsync("database", Options() with { Database = database })).Problem, StringComparison.Ordinal);
+        Assert.Contains("Cannot connect to the database", (await FindAsync("database", Options() with { Database = database })).Problem, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_full_disk_is_broken_and_one_that_is_nearly_full_is_a_warning()
     {
         var full = (await LookAsync(Options(), free: 3 << 20)).Single(f => f.Part == "disk");
-        Assert.Equal(("broken", true), (full.Severity, full.Problem.Contains("is full: 3 MiB are left", StringComparison.Ordinal)));
+        Assert.Equal(("broken", true), (full.Severity, full.Problem.Contains("is full (3 MiB free)", StringComparison.Ordinal)));
         Assert.Equal("warning", (await LookAsync(Options(), free: 300 << 20)).Single(f => f.Part == "disk").Severity);
     }
 
@@ -111,13 +111,13 @@ public sealed class TroubleTests : IAsyncLifetime
     {
         var journal = Path.Combine(_directory.FullName, "journal.db");
         await File.WriteAllTextAsync(journal, new string('x', 8192));
-        Assert.StartsWith($"{journal} cannot be used: ", (await FindAsync("journals", Options())).Problem, StringComparison.Ordinal);
+        Assert.StartsWith($"Cannot use {journal}: ", (await FindAsync("journals", Options())).Problem, StringComparison.Ordinal);
         File.Delete(journal);
 
         Assert.Equal(0, (await CommandLine.Cli.RunAsync(null, "identity", "--data", _directory.FullName)).ExitCode);
         var wallet = Path.Combine(_directory.FullName, "wallet.key");
         File.Move(wallet, wallet + ".moved");
-        Assert.EndsWith("has its identity.key and has lost its wallet.key.", (await FindAsync("keys", Options())).Problem, StringComparison.Ordinal);
+        Assert.EndsWith("contains identity.key, but wallet.key is missing.", (await FindAsync("keys", Options())).Problem, StringComparison.Ordinal);
         Assert.False(File.Exists(wallet));
         File.Move(wallet + ".moved", wallet);
 
@@ -125,7 +125,7 @@ public sealed class TroubleTests : IAsyncLifetime
         {
             File.SetUnixFileMode(wallet, UnixFileMode.UserRead | UnixFileMode.OtherRead);
             var open = await FindAsync("keys", Options());
-            Assert.Equal($"Others on this machine can read or change {wallet}.", open.Problem);
+            Assert.Equal($"Other users on this machine can access {wallet}.", open.Problem);
             Assert.StartsWith("Run: chmod 600", open.Remedy, StringComparison.Ordinal);
         }
     }
@@ -136,9 +136,9 @@ public sealed class TroubleTests : IAsyncLifetime
         var file = Path.Combine(_directory.FullName, "peer");
         await File.WriteAllTextAsync(file, "");
         var findings = await LookAsync(Options(), directory: file);
-        Assert.Contains(findings, f => f.Part == "permission" && f.Problem.Contains($"cannot write into {file}", StringComparison.Ordinal));
+        Assert.Contains(findings, f => f.Part == "permission" && f.Problem.Contains($"cannot write to {file}", StringComparison.Ordinal));
         var missing = Path.Combine(_directory.FullName, "missing");
-        Assert.Equal($"No peer was ever started on {missing}.", Assert.Single(await LookAsync(Options(), directory: missing)).Problem);
+        Assert.Equal($"No peer has ever been started on {missing}.", Assert.Single(await LookAsync(Options(), directory: missing)).Problem);
         Assert.False(Directory.Exists(missing));
     }
 
@@ -146,7 +146,7 @@ public sealed class TroubleTests : IAsyncLifetime
     public async Task A_peer_that_holds_the_directory_and_gives_no_answer_is_told_from_one_that_does_not_run()
     {
         using var held = DataDirectoryLock.Take(_directory.FullName);
-        Assert.Contains("locked and does not answer", Assert.Single(await LookAsync(Options())).Problem, StringComparison.Ordinal);
+        Assert.Contains($"has locked {_directory.FullName} but is not responding", Assert.Single(await LookAsync(Options())).Problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -171,11 +171,11 @@ public sealed class TroubleTests : IAsyncLifetime
                 return Results.Text($$"""{"jsonrpc":"2.0","id":{{id}},"result":"0x1"}""", "application/json");
             }));
         var wrong = await ChainStatus.ReadAsync(Chain(new Uri(site.Urls.First() + "/secret-key")), new byte[20], TimeSpan.FromSeconds(5), default);
-        Assert.Equal("The node configured for chain 8453 (base) serves chain 1; correct its RPC URL.", ChainFindings.Of(wrong, "0x")!.Problem);
+        Assert.Equal("The node configured for chain 8453 (base) serves chain 1 instead. Correct the RPC URL.", ChainFindings.Of(wrong, "0x")!.Problem);
         var down = await ChainStatus.ReadAsync(Chain(new Uri($"http://127.0.0.1:{FreePort()}/secret-key")), new byte[20], TimeSpan.FromSeconds(5), default);
         var finding = ChainFindings.Of(down, "0x")!;
-        Assert.Equal(("broken", "The node of chain 8453 (base) cannot be reached (ConnectionError)."), (finding.Severity, finding.Problem));
-        Assert.Contains("transactions", ChainFindings.Of(new ChainStatus("base", null, HasGas: false), "0x12")!.Problem, StringComparison.Ordinal);
+        Assert.Equal(("broken", "The node for chain 8453 (base) is unreachable (ConnectionError)."), (finding.Severity, finding.Problem));
+        Assert.Contains("no funds for gas", ChainFindings.Of(new ChainStatus("base", null, HasGas: false), "0x12")!.Problem, StringComparison.Ordinal);
     }
 
     private static ChainOptions Chain(Uri url) =>

@@ -8,12 +8,15 @@ using Hyperspace.Tests.Matrix;
 
 namespace Hyperspace.Tests.Embedding;
 
-/// <summary>A model in a folder embeds as one behind an endpoint does. The tests bring ONNX Runtime's own library, which is the user's otherwise.</summary>
+/// <summary>
+/// Tests that a local ONNX model produces embeddings like a remote endpoint. The test project includes the native ONNX Runtime library, which users must
+/// install themselves.
+/// </summary>
 public class OnnxEmbedderTests
 {
     private static readonly string Provider = KeyPair.FromSeed([.. Enumerable.Repeat((byte)79, 32)]).PeerId.ToString();
 
-    // Were padding counted, it would show.
+    // // The [PAD] row has large values, so including padding in the mean would fail the tests.
     private static readonly (string, float[])[] Table =
     [
         ("[PAD]", [1000, 1000]),
@@ -91,7 +94,7 @@ public class OnnxEmbedderTests
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         var hits = await Eventually.SeenAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal("umbrella", hits[0].Capability.Name);
-        Assert.Contains("embedder", hits[0].Why, StringComparison.Ordinal);
+        Assert.Contains("semantically similar", hits[0].Why, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -105,7 +108,7 @@ public class OnnxEmbedderTests
         Assert.Equal("soup", (await alice.SearchAsync("a soup"))[0].Capability.Name);
         using var embedder = new OnnxEmbedder(tiny.Model);
         var error = await Assert.ThrowsAsync<ModelAnswerException>(() => embedder.GenerateAsync(["wet"]));
-        Assert.Contains("cannot be loaded", error.Message, StringComparison.Ordinal);
+        Assert.Contains("failed to load the model", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -115,7 +118,7 @@ public class OnnxEmbedderTests
         foreach (var path in new[] { "/nowhere/libonnxruntime.so", tiny.Model.PathOf(OnnxModel.VocabularyFile) })
         {
             Assert.Equal(0, OnnxLibrary.Find(path, out var missing));
-            Assert.Contains($"{OnnxLibrary.Variable} names no file", missing, StringComparison.Ordinal);
+            Assert.Contains($"The file in {OnnxLibrary.Variable} could not be loaded", missing, StringComparison.Ordinal);
         }
     }
 

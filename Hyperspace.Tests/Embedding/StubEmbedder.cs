@@ -5,17 +5,17 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Embedding;
 
-/// <summary>An embedder on loopback that speaks OpenAI's wire at <c>/v1/embeddings</c> and Ollama's at <c>/api/embed</c>.</summary>
+/// <summary>A loopback embedding server that implements the OpenAI API at <c>/v1/embeddings</c> and the Ollama API at <c>/api/embed</c>.</summary>
 internal sealed class StubEmbedder : IAsyncDisposable
 {
     private WebApplication _app = null!;
 
     private StubEmbedder() { }
 
-    /// <summary>The vector of a text.</summary>
+    /// <summary>The function that computes the embedding of a text.</summary>
     public required Func<string, float[]> Embed { get; init; }
 
-    /// <summary>It answers with an error from now on.</summary>
+    /// <summary>Whether the server responds to every request with HTTP 503.</summary>
     public bool Fails { get; set; }
 
     public Uri Url => new(_app.Urls.First());

@@ -4,8 +4,8 @@ using Hyperspace.Actors.Configuration;
 namespace Hyperspace.Tests.Embedding;
 
 /// <summary>
-/// A folder with a model that looks the rows of a table up, one per word of its vocabulary: [texts, tokens] → [texts, tokens, places], or
-/// with <c>perText</c> their plain mean → [texts, places]. The fields' numbers are those of onnx.proto.
+/// A temporary folder with an ONNX model that looks up one table row per vocabulary word. The model maps [texts, tokens] to [texts, tokens, dimensions]. With
+/// <c>perText</c>, it returns the unweighted mean of the rows as [texts, dimensions]. Field numbers follow onnx.proto.
 /// </summary>
 internal sealed class TinyOnnxModel : IDisposable
 {

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Tests.Engine;
 
 /// <summary>
-/// The real engine in a host of its own: SQLite journals in a temporary directory that
-/// is deleted at the end. Every message is serialized, as far as <see cref="LocalMessages"/> says.
+/// Runs the real engine in its own host, with SQLite journals in a temporary directory that
+/// is deleted on disposal. Messages are serialized as described in <see cref="LocalMessages"/>.
 /// <code>
 /// await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(), services => services.AddSingleton(…));
 /// var view = await engine.Get&lt;ActorKeys.Sessions&gt;().Ask&lt;SessionView&gt;(new SessionCommands.Get(id), EngineFixture.Timeout);
@@ -21,7 +21,7 @@ namespace Hyperspace.Tests.Engine;
 /// </summary>
 internal sealed class EngineFixture : IAsyncDisposable
 {
-    /// <summary>How long a test waits for an answer before it fails.</summary>
+    /// <summary>The time that a test waits for a response before it fails.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly Action<AkkaConfigurationBuilder> _configure;
@@ -36,18 +36,18 @@ internal sealed class EngineFixture : IAsyncDisposable
         Options = options?.Invoke(own) ?? own;
     }
 
-    /// <summary>What the peer was set up with; also a service.</summary>
+    /// <summary>The peer's options, which are also registered as a service.</summary>
     public PeerOptions Options { get; }
 
-    /// <summary>The running system; another one after a restart.</summary>
+    /// <summary>The running actor system. A restart replaces it.</summary>
     public ActorSystem System => Services.GetRequiredService<ActorSystem>();
 
-    /// <summary>The host's services; others after a restart.</summary>
+    /// <summary>The host's services. A restart replaces them.</summary>
     public IServiceProvider Services => _host.Services;
 
     /// <summary>
-    /// Starts the engine, <paramref name="configure"/>'s primitives and <paramref name="services"/>; <c>TimeProvider</c> and
-    /// <c>PeerOptions</c> are there already.
+    /// Starts the engine with the primitives that <paramref name="configure"/> adds and with <paramref name="services"/>. <c>TimeProvider</c> and
+    /// <c>PeerOptions</c> are registered by default.
     /// </summary>
     public static async Task<EngineFixture> StartAsync(
         Action<AkkaConfigurationBuilder> configure,
@@ -60,29 +60,29 @@ internal sealed class EngineFixture : IAsyncDisposable
         return fixture;
     }
 
-    /// <summary>The actor that a primitive registered.</summary>
+    /// <summary>Returns the actor that a primitive registered under the key.</summary>
     public IActorRef Get<TKey>() => Services.GetRequiredService<ActorRegistry>().Get<TKey>();
 
-    /// <summary>Stops the host in order and starts another one on the same data directory.</summary>
+    /// <summary>Stops the host gracefully and starts a new host on the same data directory.</summary>
     public async Task RestartAsync()
     {
         await StopHostAsync();
         await StartHostAsync();
     }
 
-    /// <summary>Stops the host in order.</summary>
+    /// <summary>Stops the host gracefully.</summary>
     public Task StopAsync() => StopHostAsync();
 
-    /// <summary>Starts another one on the same data directory after <see cref="StopAsync"/>.</summary>
+    /// <summary>Starts a new host on the same data directory after <see cref="StopAsync"/>.</summary>
     public Task StartAgainAsync() => StartHostAsync();
 
-    /// <summary>Every write to the journal in that file fails from now on, as on a disk that is full, or none does again.</summary>
+    /// <summary>Starts or stops simulating a full disk, which makes every write to the journal in the given file fail.</summary>
     public void SetFull(string file, bool isFull) =>
         OnFile(file, isFull ? "CREATE TRIGGER full BEFORE INSERT ON journal BEGIN SELECT RAISE(ABORT, 'disk full'); END" : "DROP TRIGGER full", command =>
             command.ExecuteNonQuery()
         );
 
-    /// <summary>Runs SQL on a file of the data directory.</summary>
+    /// <summary>Runs SQL on a file in the data directory.</summary>
     public T OnFile<T>(string file, string sql, Func<SqliteCommand, T> run)
     {
         using var connection = new SqliteConnection($"Data Source={Path.Combine(Options.DataDirectory, file)}");
@@ -110,7 +110,7 @@ internal sealed class EngineFixture : IAsyncDisposable
             akka.WithHyperspaceEngine(Options, provider.GetRequiredService<ILoggerFactory>());
             if (Options.Cluster is null)
             {
-                // In a cluster those that are not local cross a connection.
+                // A cluster does not need this, because its remote messages are serialized anyway.
                 akka.AddHocon(LocalMessages.Settings, HoconAddMode.Prepend);
             }
 

@@ -31,7 +31,7 @@ public class EngineTests(ITestOutputHelper output)
         );
         var started = clock.Elapsed;
         Assert.Equal(1L, await engine.Get<Counters>().Ask<long>(new Add("a"), EngineFixture.Timeout));
-        output.WriteLine($"started in {started.TotalMilliseconds:0} ms, first persisted answer after {clock.Elapsed.TotalMilliseconds:0} ms");
+        output.WriteLine($"started in {started.TotalMilliseconds:0} ms, first persisted response after {clock.Elapsed.TotalMilliseconds:0} ms");
         Assert.Equal(hasCluster, engine.System.Settings.HasCluster);
         if (hasCluster)
         {
@@ -44,7 +44,7 @@ public class EngineTests(ITestOutputHelper output)
         await engine.RestartAsync();
         output.WriteLine($"restarted in {clock.Elapsed.TotalMilliseconds:0} ms");
         Assert.Equal(2L, await engine.Get<Counters>().Ask<long>(new Add("a"), EngineFixture.Timeout));
-        output.WriteLine($"answered after {clock.Elapsed.TotalMilliseconds:0} ms");
+        output.WriteLine($"responded after {clock.Elapsed.TotalMilliseconds:0} ms");
         Assert.Equal(1L, await engine.Get<Counters>().Ask<long>(new Add("b"), EngineFixture.Timeout));
     }
 
@@ -115,7 +115,7 @@ public class EngineTests(ITestOutputHelper output)
         Assert.Equal((long)synchronous, connection.Command("PRAGMA synchronous").ExecuteScalar());
     }
 
-    /// <summary>Versions before ADR-0049 wrote by Akka.Persistence.Sql; the tables and rows are copied from one of their files.</summary>
+    /// <summary>Versions before ADR-0049 used Akka.Persistence.Sql. The tables and rows are copied from a file that such a version wrote.</summary>
     [Fact]
     public async Task A_journal_of_an_earlier_version_goes_on_where_it_ended()
     {

@@ -4,7 +4,7 @@ using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Tests.Engine;
 
-/// <summary>Writes events into the payments journal under the name of an actor that is not awake; answers "written".</summary>
+/// <summary>An actor that writes events to the payments journal under the persistence ID of an actor that is not running, and then replies "written".</summary>
 internal sealed class JournalWriter : ReceivePersistentActor
 {
     public JournalWriter(string persistenceId)

@@ -41,7 +41,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
         var notes = Start("notes", Journals.Default, keepsEvents: false);
         Write(notes, "1", "2", "3");
         await AwaitAssertAsync(async () => Assert.Equal("", await ReadAsync("notes", Journals.Default, SnapshotSelectionCriteria.None)));
-        EventFilter.Warning(start: "The snapshot of notes was not saved").ExpectOne(() => Write(notes, "4", "5", "unsaved"));
+        EventFilter.Warning(start: "Failed to save a snapshot of notes").ExpectOne(() => Write(notes, "4", "5", "unsaved"));
         Stop(notes);
         Assert.Equal("snapshot 123, 4, 5, unsaved", await ReadAsync("notes", Journals.Default, SnapshotSelectionCriteria.Latest));
     }
@@ -51,8 +51,8 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     {
         var notes = Start("stuck", Journals.Default, keepsEvents: false);
         EventFilter
-            .Warning(message: "Old events of stuck were not deleted.")
-            .ExpectOne(() => EventFilter.Warning(message: "Old snapshots of stuck were not deleted.").ExpectOne(() => Write(notes, "1", "2", "3")));
+            .Warning(message: "Failed to delete old events of stuck.")
+            .ExpectOne(() => EventFilter.Warning(message: "Failed to delete old snapshots of stuck.").ExpectOne(() => Write(notes, "1", "2", "3")));
         Write(notes, "4");
     }
 
@@ -87,7 +87,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
         notes.Tell(new NotesFor(replyTo, ["1"]), TestActor);
         Assert.Equal("taken: 1", replyTo.ExpectMsg<string>());
 
-        // Of the next write the sender is told again.
+        // The refusal for the next write goes to the sender again.
         notes.Tell(new Note("rejected"), TestActor);
         Assert.Same(OwnWords, ExpectMsg<Refusal>());
         notes.Tell(new NotesFor(replyTo, ["failed"]), TestActor);
@@ -134,7 +134,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
         ExpectTerminated(notes);
     }
 
-    /// <summary>What is recovered from no snapshot later than asked for, one after the other.</summary>
+    /// <summary>Recovers an actor with the given snapshot criteria, and returns the replayed snapshot and events in order.</summary>
     private async Task<string> ReadAsync(string id, string journal, SnapshotSelectionCriteria from)
     {
         var reader = Start(id, journal, from: from);

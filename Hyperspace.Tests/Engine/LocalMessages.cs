@@ -7,21 +7,21 @@ using Akka.Serialization;
 namespace Hyperspace.Tests.Engine;
 
 /// <summary>
-/// Lets tests run with <c>serialize-messages = on</c>. What has a serializer really goes through it; the rest comes here. That is passed on as it is, unless it
-/// belongs to the entities that a cluster spreads, and is no private matter of one actor.
+/// A fallback serializer that lets tests run with <c>serialize-messages = on</c>. Messages that have a serializer use it. Other messages are passed by
+/// reference, except for non-private messages of entities that a cluster distributes, which cause an exception.
 /// </summary>
 internal sealed class LocalMessages : Serializer
 {
     private static readonly string[] Spread = ["State", "Micropayments.Channels", "Micropayments.Metering", "Tools.Members", "Engine.Clustering"];
 
-    // Akka writes with one instance, and reads with another.
+    // Static because Akka serializes with one instance and deserializes with another.
     private static readonly ConcurrentDictionary<long, object> Underway = new();
     private static long _last;
 
     public LocalMessages(ExtendedActorSystem system, Config settings)
         : base(system) => _ = settings;
 
-    /// <summary>Switches it on.</summary>
+    /// <summary>The HOCON settings that enable this serializer.</summary>
     public static string Settings { get; } =
         $$"""
             akka.actor {
@@ -39,7 +39,7 @@ internal sealed class LocalMessages : Serializer
     {
         if (!obj.GetType().IsNestedPrivate && Spread.Any(part => obj.GetType().Namespace == $"Hyperspace.Actors.{part}"))
         {
-            throw new SerializationException($"{obj.GetType()} may have to cross between processes, and has no serializer.");
+            throw new SerializationException($"{obj.GetType()} may be sent between processes but has no serializer.");
         }
 
         var id = Interlocked.Increment(ref _last);
@@ -48,5 +48,5 @@ internal sealed class LocalMessages : Serializer
     }
 
     public override object FromBinary(byte[] bytes, Type type) =>
-        Underway.TryRemove(BitConverter.ToInt64(bytes), out var message) ? message : throw new SerializationException("It was a message of another process.");
+        Underway.TryRemove(BitConverter.ToInt64(bytes), out var message) ? message : throw new SerializationException("The message was serialized by another process.");
 }

@@ -15,7 +15,7 @@ public class RemotingTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
-    // Longer than the control needs, which comes first.
+    // Longer than the authorized connection needs, which the test tries first as a control.
     private static readonly TimeSpan StrangersTimeout = TimeSpan.FromSeconds(3);
 
     [ThoroughFact]
@@ -33,7 +33,7 @@ public class RemotingTests
             var libp2p = int.Parse(peer.Listen.Split('/')[4], CultureInfo.InvariantCulture);
             Assert.Equal(new HashSet<int> { libp2p, peer.ApiUrl.Port }, ListeningPorts(peer.ProcessId));
 
-            // What only some peers need costs the others neither time nor memory.
+            // Optional dependencies are not loaded, so they cost no startup time or memory.
             Assert.DoesNotContain("Npgsql", await File.ReadAllTextAsync($"/proc/{peer.ProcessId}/maps"), StringComparison.Ordinal);
         }
         finally

@@ -33,7 +33,7 @@ public class RuntimeSchedulerTests
                 }
                 else
                 {
-                    throw new InvalidOperationException("It goes on all the same.");
+                    throw new InvalidOperationException("This exception must not stop the schedule.");
                 }
             },
             again
@@ -49,7 +49,7 @@ public class RuntimeSchedulerTests
         var scheduler = engine.System.Scheduler;
         await engine.StopAsync();
 
-        // The last thing that a system does is to stop its scheduler.
+        // Stopping the scheduler is the last step of an actor system's shutdown.
         await Eventually.TrueAsync(() => Record.Exception(() => scheduler.Advanced.ScheduleOnce(TimeSpan.Zero, () => { })) is SchedulerException);
         await engine.StartAgainAsync();
     }

@@ -104,7 +104,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
             }
             catch (SerializationException)
             {
-                // The one error that a reader may raise.
+                // The only exception that deserialization may throw.
             }
         }
     }
@@ -175,11 +175,11 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
             : constructor.Invoke([.. constructor.GetParameters().Select(p => IsLeftOut(p, seed) ? null : Sample(p.ParameterType, seed))]);
     }
 
-    // The third sample has nothing wherever nothing may be.
+    // The third sample uses null for every nullable parameter.
     private static bool IsLeftOut(ParameterInfo parameter, int seed) =>
         seed == 3 && new NullabilityInfoContext().Create(parameter).WriteState == NullabilityState.Nullable;
 
-    // Each sample holds its items in another kind of list, among them the one that only the compiler can name.
+    // Each sample uses a different list type, including the compiler-generated type of a collection expression.
     private static IReadOnlyList<T> ListSample<T>(int seed)
     {
         var first = (T)Sample(typeof(T), seed);
@@ -206,7 +206,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
         return message;
     }
 
-    /// <summary>One for all tests: each new serializer compiles its code for every type anew.</summary>
+    /// <summary>A serializer shared by all tests, because each new serializer recompiles its code for every type.</summary>
     public sealed class Shared : IDisposable
     {
         private readonly ActorSystem _system = ActorSystem.Create("serialization");

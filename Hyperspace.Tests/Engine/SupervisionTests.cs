@@ -21,7 +21,7 @@ public class SupervisionTests
             }
             catch (AskTimeoutException)
             {
-                // It came while the actor failed.
+                // The request arrived while the actor was failing.
             }
 
             return answers is [.., "well"];
@@ -29,7 +29,7 @@ public class SupervisionTests
         Assert.Contains("paused", answers);
     }
 
-    /// <summary>Fails after its start, as one that reads a damaged file beside it.</summary>
+    /// <summary>An actor that fails right after it starts, like an actor that reads a corrupt file in the background.</summary>
     private sealed class Failing(Func<bool> fails) : UntypedActor
     {
         private readonly bool _fails = fails();
@@ -40,7 +40,7 @@ public class SupervisionTests
         {
             if (_fails)
             {
-                throw new IOException("It is damaged.");
+                throw new IOException("The file is corrupt.");
             }
 
             if (message is string)

@@ -7,12 +7,12 @@ using Hyperspace.Actors.Persistence.Journal;
 namespace Hyperspace.Tests.Engine;
 
 /// <summary>
-/// A journal in memory that fails on demand: an event that begins with <c>rejected</c> is refused, one with <c>failed</c> breaks the
-/// write, and nothing of a persistence id that begins with <c>stuck</c> is deleted.
+/// An in-memory journal that fails on demand. Events that start with <c>rejected</c> are rejected, events that start with <c>failed</c> fail the write, and
+/// deletion fails for persistence IDs that start with <c>stuck</c>.
 /// </summary>
 public sealed class UnreliableJournal : MemoryJournal
 {
-    /// <summary>Settings of an actor system that has such journals and snapshots instead of the peer's own.</summary>
+    /// <summary>The actor system settings that replace the peer's journals and snapshot stores with the unreliable versions.</summary>
     public static string Settings { get; } =
         string.Concat(
             new[] { Journals.Default, Journals.Payments }.Select(journal =>
@@ -31,16 +31,16 @@ public sealed class UnreliableJournal : MemoryJournal
         var writes = messages.ToList();
         if (writes.Any(write => Has(write, "failed")))
         {
-            throw new IOException("The disk is gone.");
+            throw new IOException("Simulated disk failure.");
         }
 
         await base.WriteMessagesAsync(writes.Where(write => !Has(write, "rejected")), cancellationToken);
-        return [.. writes.Select(write => Has(write, "rejected") ? new NotSupportedException("It cannot be written.") : null!)];
+        return [.. writes.Select(write => Has(write, "rejected") ? new NotSupportedException("Simulated event rejection.") : null!)];
     }
 
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         persistenceId.StartsWith("stuck", StringComparison.Ordinal)
-            ? throw new IOException("It cannot be deleted.")
+            ? throw new IOException("Simulated failure to delete events.")
             : base.DeleteMessagesToAsync(persistenceId, toSequenceNr, cancellationToken);
 
     private static bool Has(AtomicWrite write, string what) =>
@@ -48,18 +48,18 @@ public sealed class UnreliableJournal : MemoryJournal
 }
 
 /// <summary>
-/// Snapshots in memory that fail on demand: one that ends with <c>unsaved</c> is not saved, and none of a persistence id that begins with
-/// <c>stuck</c> is deleted.
+/// An in-memory snapshot store that fails on demand. Saving fails for snapshots that end with <c>unsaved</c>, and deletion fails for persistence IDs that start
+/// with <c>stuck</c>.
 /// </summary>
 public sealed class UnreliableSnapshots : MemorySnapshotStore
 {
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken) =>
         snapshot is string text && text.EndsWith("unsaved", StringComparison.Ordinal)
-            ? throw new IOException("It cannot be saved.")
+            ? throw new IOException("Simulated failure to save a snapshot.")
             : base.SaveAsync(metadata, snapshot, cancellationToken);
 
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
         persistenceId.StartsWith("stuck", StringComparison.Ordinal)
-            ? throw new IOException("It cannot be deleted.")
+            ? throw new IOException("Simulated failure to delete snapshots.")
             : base.DeleteAsync(persistenceId, criteria, cancellationToken);
 }

@@ -10,7 +10,7 @@ using Nethereum.Signer.EIP712;
 
 namespace Hyperspace.Tests.Evm;
 
-/// <summary>What this peer signs as EIP-712 typed data, read by the package Nethereum.Signer.EIP712 (ADR-0002).</summary>
+/// <summary>Verifies this peer's EIP-712 signatures with the Nethereum.Signer.EIP712 package (ADR-0002).</summary>
 public class NethereumTypedDataTests
 {
     private static readonly byte[] Key = Keccak256.Hash("cow"u8);

@@ -6,7 +6,7 @@ using Org.BouncyCastle.Math;
 
 namespace Hyperspace.Tests.Evm;
 
-/// <summary>What either library must do; each test runs on every library of the machine.</summary>
+/// <summary>Tests the behavior that both secp256k1 libraries must have. Each test runs on every library that is available on the machine.</summary>
 public class Secp256k1Tests
 {
     private const string Order = "fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141";
@@ -181,7 +181,7 @@ public class Secp256k1Tests
     public void An_r_that_is_no_point_is_refused() =>
         OnEach(library =>
         {
-            // x = 5 is on no point of y² = x³ + 7.
+            // No point on y² = x³ + 7 has x = 5.
             var signature = library.Sign(Key, Digest);
             signature.AsSpan(0, 32).Clear();
             signature[31] = 5;

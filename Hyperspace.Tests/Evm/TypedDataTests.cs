@@ -7,7 +7,7 @@ public class TypedDataTests
 {
     private static readonly byte[] Contract = Convert.FromHexString("CcCCccccCCCCcCCCCCCcCcCccCcCCCcCcccccccC");
 
-    // The example of EIP-712 itself.
+    // The example from the EIP-712 specification.
     private static readonly TypedData Mail = new(
         new Dictionary<string, IReadOnlyList<TypedDataField>>
         {
@@ -57,7 +57,7 @@ public class TypedDataTests
         var root = Node();
         Assert.Equal(32, tree.HashStruct("Node", root).Length);
         ((List<object>)root["kids"]).AddRange([Node(), root]);
-        Assert.Contains("without end", Assert.Throws<FormatException>(() => tree.HashStruct("Node", root)).Message, StringComparison.Ordinal);
+        Assert.Contains("is cyclic", Assert.Throws<FormatException>(() => tree.HashStruct("Node", root)).Message, StringComparison.Ordinal);
 
         static Dictionary<string, object> Node() => new() { ["v"] = 1UL, ["kids"] = new List<object>() };
     }

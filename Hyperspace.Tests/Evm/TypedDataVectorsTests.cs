@@ -41,7 +41,7 @@ public sealed class TypedDataVectorsTests : IDisposable
             Assert.Equal(1025, outcome.Passed);
         });
 
-        // And as the verb says it.
+        // Check the same vectors through the CLI.
         var path = Path.Combine(_directory.FullName, "vectors.json");
         await File.WriteAllTextAsync(path, file.GetRawText());
         foreach (var library in Secp256k1.Available)
@@ -104,7 +104,7 @@ public sealed class TypedDataVectorsTests : IDisposable
             };
     }
 
-    /// <summary>A type of one member <c>x</c>, and a value that is none of that type.</summary>
+    /// <summary>Each case has a struct with one member, <c>x</c>, and a value that is invalid for the member's type.</summary>
     [Theory]
     [InlineData("uint8", "\"256\"")]
     [InlineData("uint8", "\"-1\"")]
@@ -189,7 +189,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     [InlineData("""{"types":{"T":[]},"primaryType":"T","message":{}}""")]
     public void What_is_not_whole_or_not_unambiguous_is_refused(string data) => MustBeRefused(data);
 
-    /// <summary>The neighbours of what is refused.</summary>
+    /// <summary>Valid boundary cases next to the rejected values.</summary>
     [Theory]
     [InlineData("uint8", "\"255\"")]
     [InlineData("uint8", "\"0\"")]
@@ -301,7 +301,7 @@ public sealed class TypedDataVectorsTests : IDisposable
         return (outcome.Passed, outcome.Failures.Count);
     }
 
-    // The package tells digests; a key of one row's own (or the published one) makes the signature that the libraries must agree on.
+    // The package provides digests. The row's published key, or a key derived from its name, produces the signature that the libraries must agree on.
     private static JsonObject Row(JsonNode given)
     {
         var id = given["name"]!.GetValue<string>();

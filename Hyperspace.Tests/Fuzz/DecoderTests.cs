@@ -4,12 +4,14 @@ using Hyperspace.Fuzz.Engine;
 
 namespace Hyperspace.Tests.Fuzz;
 
-/// <summary>Every decoder under what the fuzzer found once, and under new random inputs. The long runs are a command: see ADR-0015.</summary>
+/// <summary>
+/// Runs every decoder on the inputs that the fuzzer found earlier and on new random inputs. For long runs, use the fuzz command (see ADR-0015).
+/// </summary>
 public class DecoderTests
 {
     private static readonly int RandomInputs = Thorough.Of(5_000, 1_000);
 
-    // Far beyond any input: only a loop that does not end takes so long.
+    // Far longer than any input needs, so that only an infinite loop exceeds it.
     private static readonly TimeSpan Hang = TimeSpan.FromMinutes(2);
 
     public static TheoryData<string> Names => [.. Targets.All.Select(t => t.Name)];
@@ -46,7 +48,7 @@ public class DecoderTests
             campaign.Findings.Count == 0,
             string.Join('\n', campaign.Findings.Select(f => $"seed {campaign.Options.Seed}, input {Convert.ToHexStringLower(f.Input)}\n{f.Finding}"))
         );
-        Assert.True(campaign.Status.Executions > known, "No time was left for a single new input.");
+        Assert.True(campaign.Status.Executions > known, "The campaign ended before it ran any new input.");
     }
 
     private static FuzzTarget Target(string name) => Targets.All.Single(t => t.Name == name);
@@ -59,7 +61,7 @@ public class DecoderTests
         }
         catch (TimeoutException)
         {
-            Assert.Fail($"An input did not end within {limit.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s: {Convert.ToHexStringLower(current())}");
+            Assert.Fail($"An input did not finish within {limit.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s: {Convert.ToHexStringLower(current())}");
         }
     }
 }

@@ -2,7 +2,7 @@ using Hyperspace.Fuzz.Engine;
 
 namespace Hyperspace.Tests.Fuzz;
 
-/// <summary>The fuzzer itself: it finds what is there, says so once, and is guided by what the library executes.</summary>
+/// <summary>Tests that the fuzzer finds planted bugs, reports each bug once, and is guided by code coverage.</summary>
 public class EngineTests
 {
     [Fact]
@@ -31,7 +31,7 @@ public class EngineTests
     {
         var target = Planted(input => GC.KeepAlive(new byte[input.Length > 1 ? input[0] << 16 : 0]));
 
-        // Each of them allocates up to 16 MB four times over.
+        // Each execution allocates up to 16 MB four times.
         var (_, finding) = Assert.Single(Run(target, executions: 200).Findings);
         Assert.Equal("allocation", finding.Kind);
     }
@@ -71,7 +71,7 @@ public class EngineTests
         var guided = (int[])instrumented.GetMethod(nameof(GuidedProbe.Run))!.Invoke(null, ["multiaddr", Executions])!;
         var blind = GuidedProbe.Run("multiaddr", Executions);
 
-        // { inputs kept, edges taken }: without instrumentation there is nothing to be guided by.
+        // The result is { inputs retained, edges covered }. Without instrumentation, there is no coverage feedback.
         Assert.True(guided[0] > 30 && guided[1] > 100, $"{guided[0]} inputs, {guided[1]} edges");
         Assert.Equal([1, 0], blind);
     }

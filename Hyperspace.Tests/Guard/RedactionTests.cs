@@ -11,7 +11,7 @@ public class RedactionTests
 {
     private const string Seed = "legal winner thank year wave sausage worth useful legal winner thank yellow";
 
-    /// <summary>Pieces of secrets and of what stands around them.</summary>
+    /// <summary>Fragments of secrets and of the text that typically surrounds them.</summary>
     private static readonly string[] Fragments =
     [
         "jane@example.org",
@@ -227,7 +227,7 @@ public class RedactionTests
     {
         var text = new StringBuilder().Insert(0, piece, (1 << 18) / piece.Length).ToString();
 
-        // A fraction of a second; quadratic work would be some 10^11 steps.
+        // // This normally takes a fraction of a second. A quadratic algorithm would need about 10^11 steps.
         await Task.Run(() => Redaction.Apply(text)).WaitAsync(TimeSpan.FromMinutes(2));
     }
 

@@ -9,7 +9,7 @@ using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>The peer as an A2A agent: paths, messages and tasks. The official client is in the interop tests.</summary>
+/// <summary>Tests the peer's A2A endpoint: routes, messages and tasks. The interop tests cover the official client.</summary>
 public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     private const string Peer = "12D3KooWB6xvyYWZRTdWdGcwwYTjDdZp5ti9XvbffxWMMWbJQWNH";
@@ -57,7 +57,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         Assert.NotEqual(Read(Message).TaskId, Read(Message.Replace("\"a\"", "\"b\"", StringComparison.Ordinal)).TaskId);
         Assert.StartsWith(SentMessage.PrefixOf("c"), Read(Message).TaskId.Value, StringComparison.Ordinal);
 
-        // An id that was made up by hand is used for other messages, too.
+        // A short, handwritten ID may be reused for other messages, so it is not deduplicated.
         const string Short = """{"messageId":"1","parts":[{"text":"a"}]}""";
         Assert.NotEqual(Read(Short).TaskId, Read(Short).TaskId);
     }

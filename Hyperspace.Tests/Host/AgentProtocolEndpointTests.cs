@@ -8,7 +8,7 @@ using Hyperspace.Host.Endpoints.AgentProtocol;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>The peer as an Agent Protocol server: what is refused, and how requests are read. Runs are in the interop tests.</summary>
+/// <summary>Tests request parsing and errors of the peer's Agent Protocol endpoint. The interop tests cover runs.</summary>
 public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Fact]

@@ -12,7 +12,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>The HTTP and WebSocket surface of a real peer.</summary>
+/// <summary>Tests the HTTP and WebSocket API of a real peer.</summary>
 public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -51,7 +51,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
         request.Headers.TransferEncodingChunked = inChunks;
         using var answer = await peer.Http.SendAsync(request);
         Assert.Equal(HttpStatusCode.RequestEntityTooLarge, answer.StatusCode);
-        Assert.Contains($"at most {ApiLimits.RequestBytes} bytes", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains($"exceeds {ApiLimits.RequestBytes} bytes", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.NotNull((await peer.CallAsync("node.info"))["result"]);
     }
 
@@ -254,7 +254,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
             Assert.Equal("AQID", received["params"]!["data"]!.GetValue<string>());
         }
 
-        // Who stops reading is subscribed no more: the peer leaves the topic with its last subscriber.
+        // Closing the response unsubscribes the client. The peer leaves the topic when its last subscriber is gone.
         await Eventually.TrueAsync(() => gossip.MeshOf("tests/lines").Count == 0);
     }
 

@@ -3,7 +3,9 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What a whole peer writes lies in its data directory, whatever that is called, and only its owner can read it.</summary>
+/// <summary>
+/// Verifies that a peer writes only inside its data directory, regardless of the directory's name, and that only the owner can read the files.
+/// </summary>
 public sealed class DataDirectoryTests : IDisposable
 {
     private readonly DirectoryInfo _parent = Directory.CreateTempSubdirectory("hyperspace-data-");
@@ -34,7 +36,7 @@ public sealed class DataDirectoryTests : IDisposable
             );
             if (!OperatingSystem.IsWindows())
             {
-                // SQLite deletes its journals at any time: a file that is gone has no mode.
+                // SQLite can delete its journal files at any time, and a deleted file has no mode.
                 Assert.All(directory.EnumerateFiles("*.db*").Where(file => (int)file.UnixFileMode != -1), file =>
                     Assert.Equal((file.Name, UnixFileMode.UserRead | UnixFileMode.UserWrite), (file.Name, file.UnixFileMode))
                 );

@@ -5,7 +5,7 @@ using Hyperspace.Client;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>Holds results of the API against the records that document them.</summary>
+/// <summary>Validates API results against the records that document them.</summary>
 internal static class DocumentedResults
 {
     private static readonly JsonSerializerOptions Strict = new(ApiJson.Options)
@@ -15,11 +15,11 @@ internal static class DocumentedResults
         RespectNullableAnnotations = true,
     };
 
-    /// <summary>Reads a result as a client does that takes nothing else, and writes it again.</summary>
-    /// <exception cref="JsonException">It has something that is not documented, or lacks something that is.</exception>
+    /// <summary>Deserializes a result strictly into its documented type and asserts that it round-trips unchanged.</summary>
+    /// <exception cref="JsonException">The result has an undocumented member or lacks a required member.</exception>
     public static void Check(Type documented, JsonNode result)
     {
         var again = JsonSerializer.SerializeToNode(result.Deserialize(documented, Strict), documented, Strict);
-        Assert.True(JsonNode.DeepEquals(result, again), $"{documented.Name} loses something: {result.ToJsonString()} is read as {again?.ToJsonString()}");
+        Assert.True(JsonNode.DeepEquals(result, again), $"{documented.Name} does not round-trip: {result.ToJsonString()} became {again?.ToJsonString()}");
     }
 }

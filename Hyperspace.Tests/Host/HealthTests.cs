@@ -14,7 +14,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What <c>/healthz</c> and <c>/readyz</c> say, and that it is true.</summary>
+/// <summary>Verifies that <c>/healthz</c> and <c>/readyz</c> report the peer's actual state.</summary>
 public sealed class HealthTests : PatientTestKit, IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-peer-");
@@ -36,7 +36,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
         journal.Open();
         _stranger.BaseAddress = new Uri($"http://127.0.0.1:{FreePort()}");
 
-        // The start needs the file, and waits for it.
+        // Startup blocks while this transaction locks the journal file.
         Task<PeerProcess> starting;
         using (journal.BeginTransaction())
         {
@@ -105,7 +105,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
         Assert.Equal("down", looks[0].Status);
         Assert.False(PeerHealth.IsUp(looks[0]));
         Assert.Equal(
-            ["ledger: down, It starts anew.", "matrix: down, It gives no answer within 1 s.", "tools: degraded, Two servers are lost."],
+            ["ledger: down, It starts anew.", "matrix: down, The health check timed out after 1 s.", "tools: degraded, Two servers are lost."],
             looks[0].Parts!.Where(part => part.Value.Reason is not null).Select(part => $"{part.Key}: {part.Value.Status}, {part.Value.Reason}").Order()
         );
     }
@@ -113,7 +113,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
     [Fact]
     public void Every_part_that_others_talk_to_is_looked_at()
     {
-        // Channels and charges are many, and have lists that are asked; the watch takes no messages.
+        // Channels and charges are entities, so their list actors are checked instead. The channel watcher accepts no messages.
         Type[] others = [typeof(ActorKeys.PayerChannels), typeof(ActorKeys.PayeeChannels), typeof(ActorKeys.Charges), typeof(ActorKeys.ChannelWatch)];
         Assert.Equal(
             typeof(ActorKeys).GetNestedTypes().Except(others).Select(key => key.Name).Order(),

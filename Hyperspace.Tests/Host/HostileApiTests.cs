@@ -9,7 +9,7 @@ using Hyperspace.Host.Api.JsonRpc;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What <see cref="ApiSurfaceTests"/> does not try on the local API.</summary>
+/// <summary>Sends malformed and abusive requests to the local API. Complements <see cref="ApiSurfaceTests"/>.</summary>
 [Collection(HostileTests.Name)]
 public sealed class HostileApiTests : IDisposable
 {

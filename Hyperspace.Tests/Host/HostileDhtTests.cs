@@ -14,7 +14,7 @@ using static Hyperspace.Libp2p.Kademlia.Wire.Message.Types;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What nobody should ask a member of the DHT for.</summary>
+/// <summary>Sends invalid DHT requests and records to a running peer.</summary>
 [Collection(HostileTests.Name)]
 public class HostileDhtTests(TargetPeer target)
 {

@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What nobody should gossip. Each case has a neighbour of its own, since one that misbehaves is soon not listened to.</summary>
+/// <summary>Sends invalid gossip to a running peer. Each case uses a new neighbor, because the peer soon ignores a neighbor that misbehaves.</summary>
 [Collection(HostileTests.Name)]
 public class HostileGossipTests(TargetPeer target)
 {
@@ -176,7 +176,7 @@ public class HostileGossipTests(TargetPeer target)
             var bytesIn = await target.GossipCounterAsync("bytesIn");
             var sent = 0L;
 
-            // In one RPC, and as RPCs that each keep the limit of items.
+            // Alternate between one oversized RPC and several RPCs that each stay within the item limit.
             foreach (
                 var names in Enumerable.Range(0, 100_000).Select(i => new TopicSubscription($"spam/{round}/{i}", true)).Chunk(round % 2 == 0 ? 100_000 : 5_000)
             )
@@ -221,7 +221,7 @@ public class HostileGossipTests(TargetPeer target)
         await Eventually.TrueAsync(async () => await target.GossipCounterAsync("bytesIn") >= bytesIn + sent);
         await target.AssertWellAsync();
 
-        // 5,000 ids of 46 bytes per heartbeat; what was sent holds 4.6 MB of them.
+        // The peer requests at most 5,000 ids of 46 bytes per heartbeat. The test announced 4.6 MB of ids.
         Assert.InRange(neighbour.GossipBytes, 0, sent / 3);
     }
 

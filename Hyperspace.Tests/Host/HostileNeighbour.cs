@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Transports;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>A neighbour with an identity of its own that knows libp2p and keeps none of the rules above it.</summary>
+/// <summary>A neighbor with its own identity that speaks libp2p but ignores the rules of all higher-level protocols.</summary>
 internal sealed class HostileNeighbour : IAsyncDisposable
 {
     public const string MeshSub = "/meshsub/1.1.0";
@@ -27,7 +27,7 @@ internal sealed class HostileNeighbour : IAsyncDisposable
 
     public KeyPair Keys { get; } = KeyPair.Generate();
 
-    /// <summary>Bytes of gossip that the target sent here.</summary>
+    /// <summary>The number of gossip bytes received from the target.</summary>
     public long GossipBytes => Interlocked.Read(ref _gossipBytes);
 
     public static async Task<HostileNeighbour> ConnectAsync(TargetPeer target)
@@ -44,13 +44,13 @@ internal sealed class HostileNeighbour : IAsyncDisposable
             }
             catch (IOException) when (!timeout.IsCancellationRequested)
             {
-                // An earlier test used the target's rate of inbound connections up.
+                // An earlier test exhausted the target's inbound connection rate limit.
                 await pause.WaitForNextTickAsync(timeout.Token);
             }
         }
     }
 
-    /// <summary>A connection on which the caller speaks Yamux by hand.</summary>
+    /// <summary>Opens a secured connection on which the caller writes raw Yamux frames.</summary>
     public static async Task<Upgraded> UpgradeAsync(TargetPeer target, KeyPair keys)
     {
         using var timeout = new CancellationTokenSource(Timeout);
@@ -73,7 +73,7 @@ internal sealed class HostileNeighbour : IAsyncDisposable
 
     public SignedMessage Sign(string topic, ReadOnlySpan<byte> data) => SignedMessage.Sign(Keys, Author.Of(Keys), topic, data, ++_sequence);
 
-    /// <summary>An RPC of one encoded message with its length prefix.</summary>
+    /// <summary>Wraps one encoded message in a length-prefixed GossipSub RPC.</summary>
     public static byte[] Frame(ReadOnlySpan<byte> message)
     {
         var length = message.Length;
@@ -86,7 +86,7 @@ internal sealed class HostileNeighbour : IAsyncDisposable
         return frame;
     }
 
-    /// <summary>Writes and waits for what becomes of the stream: the bytes that came back, or null for a reset.</summary>
+    /// <summary>Writes bytes to a stream and returns the response bytes, or null if the stream was reset.</summary>
     public static async Task<byte[]?> ExchangeAsync(IPeerStream stream, ReadOnlyMemory<byte> bytes, bool closeWrite, Func<byte[], bool> isEnough)
     {
         using var timeout = new CancellationTokenSource(Timeout);
@@ -132,7 +132,7 @@ internal sealed class HostileNeighbour : IAsyncDisposable
         }
         catch (IOException)
         {
-            // The target did not want it; what it answered tells.
+            // The target rejected the write. The read side reports the outcome.
         }
     }
 

@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Yamux;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>Raw bytes on the listening socket, and a broken muxer behind a good handshake.</summary>
+/// <summary>Sends raw bytes to the listening socket, and invalid muxer frames after a valid handshake.</summary>
 [Collection(HostileTests.Name)]
 public class HostilePeerTests(TargetPeer target)
 {
@@ -54,10 +54,10 @@ public class HostilePeerTests(TargetPeer target)
         await target.AssertWellAsync();
         await using (await early.OpenAsync(HostileNeighbour.MeshSub))
         {
-            // Whoever was connected before is served on.
+            // Existing connections are still served.
         }
 
-        // Each is refused at once or ended by the upgrade's time-out of 10 s, whether or not it trickles.
+        // Each socket is either rejected immediately or closed by the 10 s upgrade timeout, even if it keeps sending.
         Assert.All(await Task.WhenAll(slow.Select(EndsAsync)), Assert.True);
         await Task.WhenAll(trickling);
         slow.ForEach(s => s.Dispose());
@@ -116,7 +116,7 @@ public class HostilePeerTests(TargetPeer target)
             new YamuxHeader(YamuxType.Ping, YamuxFlags.Syn, 0, (uint)i).Write(pings.AsSpan(i * YamuxHeader.Size));
         }
 
-        // The peer ends it when 1.25 MiB of answers wait behind what the sockets hold. Hanging until the timeout ends is no pass.
+        // The peer closes the connection once 1.25 MiB of responses are queued beyond the socket buffers. Hanging until the timeout fails the test.
         using var timeout = new CancellationTokenSource(HostileNeighbour.Timeout);
         var sent = 0L;
         await Assert.ThrowsAsync<IOException>(async () =>
@@ -145,7 +145,7 @@ public class HostilePeerTests(TargetPeer target)
         }
         catch (SocketException)
         {
-            // Reset.
+            // The connection was reset.
         }
 
         return true;
@@ -160,7 +160,7 @@ public class HostilePeerTests(TargetPeer target)
         }
         catch (IOException)
         {
-            // Reset.
+            // The connection was reset.
         }
 
         await connection.Transport.DisposeAsync();
@@ -180,7 +180,7 @@ public class HostilePeerTests(TargetPeer target)
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // Cut off, as it should be.
+            // The peer closed the connection, as expected.
         }
     }
 }

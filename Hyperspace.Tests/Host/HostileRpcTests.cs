@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Rpc.Wire;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What nobody should send on <c>/hyperspace/rpc/1.0.0</c>.</summary>
+/// <summary>Sends malformed and abusive requests on <c>/hyperspace/rpc/1.0.0</c>.</summary>
 [Collection(HostileTests.Name)]
 public class HostileRpcTests(TargetPeer target)
 {
@@ -127,7 +127,7 @@ public class HostileRpcTests(TargetPeer target)
                     {
                         await using var stream = await neighbour.OpenAsync(RpcService.ProtocolId, enough.Token);
 
-                        // Half a request: the call keeps its place until it comes whole or its time is over.
+                        // Send half a request. The call occupies a slot until the request is complete or times out.
                         await stream.WriteAsync(new byte[] { 0x10, 1 }, enough.Token);
                         var frame = await stream.ReadMessageAsync(4096, enough.Token);
                         _ =
@@ -141,7 +141,7 @@ public class HostileRpcTests(TargetPeer target)
                     }
                     catch (OperationCanceledException) when (enough.IsCancellationRequested)
                     {
-                        // One of those that were held.
+                        // This call was one of the 256 that occupied a slot.
                     }
                 })
             )
@@ -149,7 +149,7 @@ public class HostileRpcTests(TargetPeer target)
 
         await Eventually.TrueAsync(() => Volatile.Read(ref exhausted) + Volatile.Read(ref reset) >= 2000 - 256);
         Assert.Equal(2000 - 256, exhausted + reset);
-        Assert.True(exhausted > 0, "None was told that there are too many.");
+        Assert.True(exhausted > 0, "No call was rejected with ResourceExhausted.");
         Assert.Equal("Payload", await CallAsync(other, RpcFrames.Request(RpcMethods.CapabilitiesGet, default, Deadline, null)));
         await target.AssertWellAsync();
         await enough.CancelAsync();
@@ -157,7 +157,7 @@ public class HostileRpcTests(TargetPeer target)
         await Eventually.TrueAsync(async () => await CallAsync(neighbour, RpcFrames.Request(RpcMethods.CapabilitiesGet, default, Deadline, null)) == "Payload");
     }
 
-    /// <summary>What comes back first: "Payload", a status, or "reset".</summary>
+    /// <summary>Sends raw bytes and describes the first response as "Payload", an error status or "reset".</summary>
     internal static async Task<string> CallAsync(HostileNeighbour neighbour, byte[] bytes, bool closeWrite = false)
     {
         await using var stream = await neighbour.OpenAsync(RpcService.ProtocolId);

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>The client for .NET programs, with a real peer.</summary>
+/// <summary>Tests the .NET client against a real peer.</summary>
 public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Fact]
@@ -26,7 +26,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         var result = await hyperspace.CallAsync(new ToolInvoke(tools.List![0].Id, session.Id, parameters));
         Assert.Equal("served 1", result.Content);
 
-        // The answer has what the session would tell.
+        // The result includes the same step and budget as the session.
         var now = await hyperspace.CallAsync(new StateGet(session.Id));
         Assert.Equal((0, tools.List[0].Id, "served 1"), (result.Step!.Index, result.Step.Name, result.Step.Output?.GetString()));
         Assert.Equal(JsonSerializer.Serialize(now.Trace), JsonSerializer.Serialize(new[] { result.Step }));
@@ -69,7 +69,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
             }
         );
         refused = await Assert.ThrowsAsync<HyperspaceException>(() => starting.CallAsync(new NodeInfo()));
-        Assert.Contains("install it", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Install the program", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -95,13 +95,13 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         Assert.NotNull(arrived[0]);
         arrived.Clear();
 
-        // Tools of the peer read where this program works, or where the call says.
+        // The folder that tools read from defaults to the caller's working directory. A call can override it.
         Assert.Equal(Environment.CurrentDirectory, JsonNode.Parse(last)!["params"]!["folder"]!.GetValue<string>());
         await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallAsync(new ToolInvoke("a/b", "ses_1", Folder: "/srv")));
         Assert.Equal("/srv", JsonNode.Parse(last)!["params"]!["folder"]!.GetValue<string>());
         arrived.Clear();
 
-        // Its request id is that of the paid call, and no key of its own.
+        // Here the request id identifies the paid call. It is not an idempotency key, so the client must not generate one.
         await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallAsync(new ReputationRate(1, "peer")));
         Assert.Equal([null], arrived.Distinct());
         Assert.DoesNotContain("requestId", last, StringComparison.Ordinal);

@@ -4,7 +4,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What a journal that can't be written for a while costs a real peer.</summary>
+/// <summary>Tests how a real peer behaves while its journal is temporarily unwritable.</summary>
 public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     private static readonly Uri Nowhere = new("http://127.0.0.1:1");

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>Learning, the matrix and reputation over HTTP, as an agent uses them.</summary>
+/// <summary>Tests the learning, matrix and reputation methods over HTTP, as an agent calls them.</summary>
 public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     private const string Nobody = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
@@ -22,7 +22,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("reputation.rate", """{"requestId":"req_nobody","value":1}""", "INVALID_PARAMS", "by its peerId")]
     [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"RUN"}""", "NOT_FOUND", "follow the task type")]
     [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"RUN","full":true}""", "NOT_FOUND", "follow the task type")]
-    [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"no id"}""", "INVALID_PARAMS", "64 lower-case hex digits")]
+    [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"no id"}""", "INVALID_PARAMS", "64 lowercase hex digits")]
     [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"RUN","full":"yes"}""", "INVALID_PARAMS", "full")]
     [InlineData("selfImproving.get", """{"taskType":"../api","trajectoryId":"RUN"}""", "INVALID_PARAMS", "taskType")]
     [InlineData("selfImproving.curriculum", """{"taskType":"a b"}""", "INVALID_PARAMS", "taskType")]
@@ -30,7 +30,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("selfImproving.preview", """{"taskType":"api","steps":[],"reward":1}""", "INVALID_PARAMS", "at least one step")]
     [InlineData("selfImproving.preview", """{"taskType":"api","steps":[{"name":"t"}],"reward":2}""", "INVALID_PARAMS", "reward")]
     [InlineData("selfImproving.preview", """{"taskType":"api","steps":[{"ok":true}],"reward":1}""", "INVALID_PARAMS", "name")]
-    [InlineData("selfImproving.recordTrajectory", """{"taskType":"api","steps":[{"name":"t"}],"reward":1,"repairs":"RUN"}""", "INVALID_PARAMS", "without it")]
+    [InlineData("selfImproving.recordTrajectory", """{"taskType":"api","steps":[{"name":"t"}],"reward":1,"repairs":"RUN"}""", "INVALID_PARAMS", "without 'repairs'")]
     [InlineData(
         "selfImproving.recordTrajectory",
         """{"taskType":"api","steps":[{"name":"t"}],"reward":1,"contextId":"ctx_nobody"}""",
@@ -52,13 +52,13 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("matrix.feedback", """{"id":"PEER/x","query":"what","vote":0}""", "INVALID_PARAMS", "vote")]
     [InlineData("matrix.feedback", """{"id":"PEER/x","query":"what","vote":5}""", "INVALID_PARAMS", "vote")]
     [InlineData("matrix.feedback", """{"id":"no capability","query":"what","vote":1}""", "INVALID_PARAMS", "matrix.search")]
-    [InlineData("matrix.feedback", """{"id":"PEER/x","query":"?!","vote":1}""", "INVALID_PARAMS", "in words")]
+    [InlineData("matrix.feedback", """{"id":"PEER/x","query":"?!","vote":1}""", "INVALID_PARAMS", "at least one searchable word")]
     [InlineData("matrix.feedback", """{"id":"PEER/x","vote":1}""", "INVALID_PARAMS", "query")]
     [InlineData("matrix.feedback", """{"result":{"query":"what"},"vote":1}""", "INVALID_PARAMS", "result.id")]
     [InlineData("matrix.register", """{"type":"tool","name":"x","description":"d"}""", "INVALID_PARAMS", "tool.register")]
     [InlineData("matrix.register", """{"type":"skill","name":"a/b","description":"d"}""", "INVALID_PARAMS", "name")]
     [InlineData("matrix.register", """{"type":"skill","name":"x"}""", "INVALID_PARAMS", "description")]
-    [InlineData("matrix.register", """{"type":"skill","name":"x","description":"d","tags":["Not Lower"]}""", "INVALID_PARAMS", "tag")]
+    [InlineData("matrix.register", """{"type":"skill","name":"x","description":"d","tags":["Not Lower"]}""", "INVALID_PARAMS", "Invalid capability 'not lower'")]
     [InlineData("matrix.unregister", """{"type":"skill","name":"never-described"}""", "NOT_FOUND", "never-described")]
     [InlineData("matrix.unregister", """{"name":"x"}""", "INVALID_PARAMS", "type")]
     public async Task Bad_input_is_refused_with_what_to_do(string method, string parameters, string code, string says)
@@ -80,10 +80,10 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         Assert.Equal((Nobody, 0.5), (stranger["peerId"]!.GetValue<string>(), stranger["reputation"]!.GetValue<double>()));
         var reason = Assert.Single(stranger["reasons"]!.AsArray())!;
         Assert.Equal("quarantine", reason["kind"]!.GetValue<string>());
-        Assert.StartsWith("No peer can confirm it yet", reason["text"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.StartsWith("No other peer can confirm the peer yet", reason["text"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal(1, (await ResultAsync("reputation.get", ("peerId", peer.PeerId)))["weight"]!.GetValue<double>());
         var self = (await peer.CallAsync("reputation.rate", new JsonObject { ["peerId"] = peer.PeerId, ["value"] = 1 }))["error"]!;
-        Assert.Contains("does not rate itself", self["message"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("cannot rate itself", self["message"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -150,7 +150,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         await ResultAsync("selfImproving.recordTrajectory", run);
         await Eventually.TrueAsync(async () => (await BulletAsync())["helpful"]!.GetValue<int>() == bullet["helpful"]!.GetValue<int>() + 1);
         var again = (await peer.CallAsync("selfImproving.recordTrajectory", run))["error"]!;
-        Assert.Contains("credited with an outcome before", again["message"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("already been credited with an outcome", again["message"]!.GetValue<string>(), StringComparison.Ordinal);
 
         async Task<JsonNode> BulletAsync() =>
             (await ResultAsync("learning.playbook", ("taskType", "credit")))["bullets"]!
@@ -165,14 +165,14 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         Assert.Empty((await ResultAsync("selfImproving.curriculum", ("taskType", "repairs"))).AsArray());
         var done = (await ResultAsync("selfImproving.recordTrajectory", Run("repairs", "yamux window", 1)))["trajectoryId"]!.GetValue<string>();
 
-        // What goes well sometimes is worth practising, and it says which run went wrong.
+        // An input with mixed results is worth practicing. The goal names the failed run.
         var goal = await FrontierAsync();
         Assert.Equal(
             ("yamux window", 0.5, 2, failed),
             (goal["input"]!.GetValue<string>(), goal["successRate"]!.GetValue<double>(), goal["attempts"]!.GetValue<int>(), goal["failed"]!.GetValue<string>())
         );
 
-        // A repair that was not verified to go well counts for nothing: it is kept, marked, and shown to nobody.
+        // A repair without a verified success has no effect. It is stored and marked, but is not used as an exemplar.
         var half = (await ResultAsync("selfImproving.recordTrajectory", Run("repairs", "yamux window", 0.5, ("repairs", failed))))[
             "trajectoryId"
         ]!.GetValue<string>();
@@ -180,7 +180,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         Assert.Equal([done], await ExemplarsAsync());
         Assert.Equal(failed, (await FrontierAsync())["failed"]!.GetValue<string>());
 
-        // Scored again it is an example, behind the run that went well by itself, and the goal's rate is what it was.
+        // With a high score, the repair becomes an exemplar, ranked after the unaided success. The goal's success rate is unchanged.
         var repair = (await ResultAsync("selfImproving.recordTrajectory", Run("repairs", "yamux window", 0.9, ("repairs", failed))))[
             "trajectoryId"
         ]!.GetValue<string>();
@@ -188,7 +188,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         goal = await FrontierAsync();
         Assert.Equal((0.5, 2, true), (goal["successRate"]!.GetValue<double>(), goal["attempts"]!.GetValue<int>(), goal["failed"] is null));
 
-        // What it repairs is still there, and is no repair.
+        // The failed run is still stored and is not marked as a repair.
         Assert.Null((await ResultAsync("selfImproving.get", ("taskType", "repairs"), ("trajectoryId", failed)))["repairs"]);
 
         async Task<JsonNode> FrontierAsync() => Assert.Single((await ResultAsync("selfImproving.curriculum", ("taskType", "repairs"))).AsArray())!;

@@ -5,7 +5,7 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>MCP servers behind a whole peer, by its API.</summary>
+/// <summary>Tests MCP server registration through the API of a real peer.</summary>
 public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : IClassFixture<PeerProcessFixture>, IClassFixture<McpPartner>
 {
     [SkippableFact]
@@ -15,7 +15,7 @@ public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : ICla
         var answer = await RegisterAsync(partner.Filesystem(folder.FullName), null);
         Assert.Empty(answer["toolIds"]!.AsArray());
         Assert.Contains("write_file", answer["available"]!.AsArray().Select(n => n!.GetValue<string>()));
-        Assert.Contains("\"tools\":[\"*\"] means all", answer["note"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("\"tools\":[\"*\"] to offer all", answer["note"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.DoesNotContain(await NamesAsync(), n => n.Contains("write_file", StringComparison.Ordinal));
         answer = await RegisterAsync(partner.Filesystem(folder.FullName), ["read_text_file"]);
         Assert.Single(answer["toolIds"]!.AsArray());
@@ -28,7 +28,7 @@ public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : ICla
         var answer = await RegisterAsync(partner.Everything(), ["*"]);
         Assert.DoesNotContain("simulate-research-query", answer["toolIds"]!.ToJsonString(), StringComparison.Ordinal);
         Assert.Contains(
-            "'simulate-research-query' is not offered. The bridge can't run it",
+            "'simulate-research-query' was not registered. The bridge cannot run this tool",
             answer["skipped"]!.ToJsonString(new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }),
             StringComparison.Ordinal
         );
@@ -51,7 +51,7 @@ public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : ICla
     {
         var spec = partner.Node("odd-server.mjs", "{}") with { Env = new Dictionary<string, string> { ["TOOLS"] = "604" } };
         Assert.Single((await RegisterAsync(spec, ["fine"]))["toolIds"]!.AsArray());
-        Assert.Contains("Name those that you want", (await CallAsync(spec, ["*"]))["error"]!["message"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("Select fewer tools", (await CallAsync(spec, ["*"]))["error"]!["message"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
     [ThoroughFact]

@@ -5,10 +5,12 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>Every method of a real peer takes exactly the names that its record has, at every depth, and reads all of them.</summary>
+/// <summary>
+/// Verifies that every API method of a real peer accepts exactly the parameter names of its request record, at every depth, and reads all of them.
+/// </summary>
 public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
-    // Longer than any text that a method takes, and within a request.
+    // Longer than any string that a method accepts, but within the request size limit.
     private static readonly string TooLong = new('x', (1024 * 1024) + 1);
 
     [Fact]
@@ -21,7 +23,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
             Assert.True(
                 error["data"]!["code"]!.GetValue<string>() == "INVALID_PARAMS"
                     && error["message"]!.GetValue<string>().Contains($"'{path}{member.Name}", StringComparison.Ordinal),
-                $"{method.Name} with a wrong '{path}{member.Name}': {error.ToJsonString()}"
+                $"{method.Name} with an invalid '{path}{member.Name}': {error.ToJsonString()}"
             );
         }
     }
@@ -34,7 +36,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
         foreach (var (method, path, member) in places)
         {
             var error = await ErrorAsync(method, path, member.Name + "x", 1);
-            Assert.Equal($"There is no parameter '{path}{member.Name}x'; did you mean '{path}{member.Name}'?", error["message"]!.GetValue<string>());
+            Assert.Equal($"Unknown parameter '{path}{member.Name}x'. Did you mean '{path}{member.Name}'?", error["message"]!.GetValue<string>());
         }
 
         foreach (var method in peer.Methods)
@@ -43,7 +45,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
             var error = await ErrorAsync(method, "", "0123456789abcdefghijk", 1);
             Assert.Equal("INVALID_PARAMS", error["data"]!["code"]!.GetValue<string>());
             Assert.EndsWith(
-                names.Count == 0 ? "none is taken." : $"there are {string.Join(", ", names)}.",
+                names.Count == 0 ? "None are accepted." : $"Expected one of: {string.Join(", ", names)}.",
                 error["message"]!.GetValue<string>(),
                 StringComparison.Ordinal
             );
@@ -108,7 +110,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
         });
     }
 
-    /// <summary>Every member of every method's record and of the records in it, with what stands before its name.</summary>
+    /// <summary>Returns every member of every request record, including nested records, with its path prefix.</summary>
     private IEnumerable<(ApiMethod Method, string Path, ApiMember Member)> Places() =>
         from method in peer.Methods
         from place in PlacesIn(method.Request, "")
@@ -121,7 +123,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
                 : [(path, member)]
         );
 
-    /// <summary>The record that a member is, or is a list of.</summary>
+    /// <summary>Returns the record type of a member or of its list items, or null if it has none.</summary>
     private static (ApiRecord Record, bool IsList)? Inner(Type type) =>
         ApiRecord.Is(type) ? (ApiRecord.Of(type), false)
         : type.IsGenericType && ApiRecord.Is(type.GetGenericArguments()[0]) ? (ApiRecord.Of(type.GetGenericArguments()[0]), true)

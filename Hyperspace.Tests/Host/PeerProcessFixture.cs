@@ -7,13 +7,13 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>A whole peer in the test's process, with its local API on a free port and a data directory of its own.</summary>
+/// <summary>A complete in-process peer with its own data directory and a local API on a free port.</summary>
 public sealed class PeerProcessFixture : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-peer-");
     private PeerProcess _peer = null!;
 
-    /// <summary>Credit that it gives, in micro-units.</summary>
+    /// <summary>The maximum credit that the peer extends to a payer, in micro-units.</summary>
     public ulong MaxCreditMicro { get; init; } = 10_000_000;
 
     public HttpClient Http { get; } = new();
@@ -49,7 +49,7 @@ public sealed class PeerProcessFixture : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>Calls a method, and holds its result against the record that documents it.</summary>
+    /// <summary>Calls an API method and validates the result against its documented record.</summary>
     public async Task<JsonNode> CallAsync(string method, JsonObject? parameters = null)
     {
         using var response = await Http.PostAsJsonAsync(

@@ -20,7 +20,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What files that can't be written for a while cost a real peer.</summary>
+/// <summary>Tests how a real peer behaves while its database files are temporarily unwritable.</summary>
 public sealed class PersistentActorTests : IDisposable
 {
     private static readonly (string File, string Table)[] Written = [("journal.db", "journal"), ("payments.db", "journal"), ("matrix.db", "outcomes")];
@@ -71,18 +71,18 @@ public sealed class PersistentActorTests : IDisposable
         SetFull(true);
         foreach (var (what, write) in actors.Writes)
         {
-            // One is being written, the others wait behind it.
+            // The first write is in flight while the other two are queued behind it.
             var answers = await Task.WhenAll(write(1), write(2), write(3));
-            Assert.All(answers, answer => Assert.True(RefusalOf(answer) == ErrorCodes.JournalFailed, $"{what} was answered with {answer}."));
+            Assert.All(answers, answer => Assert.True(RefusalOf(answer) == ErrorCodes.JournalFailed, $"Unexpected response to writing {what}: {answer}."));
         }
 
         SetFull(false);
 
-        // An actor that is not among them needs a write of its own in PersistentActors.
+        // If an actor is missing here, add a write for it to PersistentActors.
         await Eventually.SeenAsync(
             () => Task.FromResult(string.Join(", ", Journaled.Except(failed.Keys).Select(type => type.Name))),
             none => none.Length == 0,
-            what: "no actor is without a write that failed"
+            what: "every persistent actor has had a failed write"
         );
         foreach (var (what, write) in actors.Writes)
         {
@@ -98,7 +98,7 @@ public sealed class PersistentActorTests : IDisposable
             _ => null,
         };
 
-    /// <summary>A node on which everybody has tokens, and which knows nothing else.</summary>
+    /// <summary>Emulates a chain node that reports a token balance for every account and supports no other queries.</summary>
     private static async Task<object> AnswerAsNode(int chainId, HttpRequest request)
     {
         var asked = (await JsonNode.ParseAsync(request.Body))!;
@@ -126,7 +126,7 @@ public sealed class PersistentActorTests : IDisposable
         };
     }
 
-    /// <summary>Every write fails from now on, as on a disk that is full, or none does again.</summary>
+    /// <summary>Makes every write fail as if the disk were full, or restores normal writes.</summary>
     private void SetFull(bool isFull)
     {
         foreach (var (file, table) in Written)
@@ -139,7 +139,7 @@ public sealed class PersistentActorTests : IDisposable
         }
     }
 
-    /// <summary>Which actors had a write fail, by what they say themselves.</summary>
+    /// <summary>Collects the actor types that log a persist failure.</summary>
     private sealed class Failures : ReceiveActor
     {
         public Failures(ConcurrentDictionary<Type, string> failed)

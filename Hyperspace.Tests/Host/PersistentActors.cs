@@ -21,13 +21,13 @@ using Hyperspace.Tests.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>What makes each persistent actor of a peer write; a number makes the write another one.</summary>
+/// <summary>Commands that make each persistent actor of a peer write. The integer argument makes each write distinct.</summary>
 internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSystem system, PeerIdentity identity, PeerIdentity payee, PeerOptions options)
 {
     private const ulong DepositMicro = 1_000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    // The agent that does such tasks is away, and is waited for.
+    // The worker for this task type is offline, so the task waits.
     private static readonly TaskRequest Task = new("\"something\"", "waiting", null, null, null, TimeSpan.FromHours(1));
     private static readonly string Mover = ChannelPair.Payee.PeerId.ToString();
     private readonly Micropayments.Charge.Payer _buyer = new();
@@ -36,7 +36,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
 
     private string Payee => payee.PeerId.ToString();
 
-    /// <summary>Each writes through one actor at least, and each actor is written through by one.</summary>
+    /// <summary>The writes, by description. Each write reaches at least one actor, and together they cover every actor.</summary>
     public IReadOnlyDictionary<string, Func<int, Task<object>>> Writes =>
         new Dictionary<string, Func<int, Task<object>>>
         {
@@ -61,7 +61,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
                 AskAsync<ActorKeys.Chain>(new ChainCommands.Submit($"intent-{n}", options.Chains[0].ChainId, "0x" + new string('1', 40), "0x")),
         };
 
-    /// <summary>Opens the channels over which is paid, as if the payees had agreed; one of them is earned over.</summary>
+    /// <summary>Opens the outgoing channels as if the payees had accepted them, and opens one incoming channel.</summary>
     public async Task PrepareAsync()
     {
         _moving = await OpenAsync(Mover, ChannelPair.Payee);
@@ -83,7 +83,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             Assert.IsType<TaskView>(await AskAsync<ActorKeys.Tasks>(new TaskCommands.Run(new TaskId($"waiting-{n}"), Task)));
         }
 
-        // The first charge of a payer is written by the list of payers first.
+        // A payer's first charge is preceded by a write to the payer list.
         Assert.IsType<ChargeAccepted>(await AskAsync<ActorKeys.Charges>(Charge(0)));
     }
 

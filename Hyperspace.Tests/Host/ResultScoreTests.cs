@@ -29,7 +29,7 @@ public class ResultScoreTests
     {
         Assert.Equal(score, ResultScore.Of(true, "as text", json, Asked));
 
-        // Many MCP servers only give the text.
+        // Many MCP servers return only text content.
         Assert.Equal(score, ResultScore.Of(true, json, null, Asked));
         Assert.Equal(0, ResultScore.Of(false, json, null, Asked));
     }

@@ -3,7 +3,7 @@ using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>Texts that tools gave and agents stored: JSON is answered as JSON, whatever else as a string.</summary>
+/// <summary>Verifies that stored tool output and agent data are returned as JSON if they parse, and otherwise as a string.</summary>
 public sealed class StoredJsonTests
 {
     [Theory]

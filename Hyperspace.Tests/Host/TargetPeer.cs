@@ -5,10 +5,12 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Host;
 
-/// <summary>A peer in a process of its own that hostile tests work on one after the other, so that its memory and log tell of nothing else.</summary>
+/// <summary>
+/// The peer that the hostile tests attack, one test at a time. The peer runs in a separate process so that other tests do not affect its memory usage or log.
+/// </summary>
 public sealed class TargetPeer : IAsyncLifetime
 {
-    /// <summary>A task type that it follows.</summary>
+    /// <summary>The task type that the peer follows.</summary>
     public const string TaskType = "hostile";
 
     private const long MaxGrowthBytes = 150 << 20;
@@ -40,12 +42,12 @@ public sealed class TargetPeer : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>node.info, which must come quickly whatever goes on.</summary>
+    /// <summary>Calls <c>node.info</c>, which must respond quickly even under attack.</summary>
     internal async Task<JsonNode> InfoAsync() => (await Peer.Api.CallAsync("node.info").WaitAsync(QuickAnswer))!;
 
     internal async Task<long> GossipCounterAsync(string name) => (await InfoAsync())["gossip"]![name]!.GetValue<long>();
 
-    /// <summary>All that strangers could have put into it: tools, runs and the playbook.</summary>
+    /// <summary>Returns a snapshot of all state that remote peers could have changed: tools, runs and the playbook.</summary>
     internal async Task<string> KnownAsync()
     {
         var tools = await Peer.Api.CallAsync("tool.discover", new JsonObject { ["limit"] = 100, ["timeoutMs"] = 100 });
@@ -55,11 +57,11 @@ public sealed class TargetPeer : IAsyncLifetime
         return $"{tools!.ToJsonString()} {playbook!.ToJsonString()} {runs!.ToJsonString()}";
     }
 
-    /// <summary>Asserts that it answers quickly, has not grown much, and that its log tells of no defect.</summary>
+    /// <summary>Asserts that the peer responds quickly, stays within its memory growth limit and has logged no new errors.</summary>
     internal async Task AssertWellAsync()
     {
         var grown = (await InfoAsync())["memoryBytes"]!.GetValue<long>() - _memoryAtStart;
-        Assert.True(grown < MaxGrowthBytes, $"The peer grew by {grown >> 20} MiB.");
+        Assert.True(grown < MaxGrowthBytes, $"The peer's memory usage grew by {grown >> 20} MiB.");
         var log = await File.ReadAllLinesAsync(Peer.LogFile);
         var defects = log.Skip(_logLinesRead)
             .Where(l => l.StartsWith("fail:", StringComparison.Ordinal) || l.StartsWith("crit:", StringComparison.Ordinal))
@@ -69,7 +71,7 @@ public sealed class TargetPeer : IAsyncLifetime
     }
 }
 
-/// <summary>The tests that share the target; they run one after the other.</summary>
+/// <summary>The collection of tests that share the target peer and run sequentially.</summary>
 [CollectionDefinition(Name)]
 public sealed class HostileTests : ICollectionFixture<TargetPeer>
 {

@@ -33,7 +33,7 @@ public sealed class IdentityStoreTests : IDisposable
     [UnsupportedOSPlatform("windows")]
     public void Only_the_owner_can_read_what_is_written()
     {
-        Skip.If(OperatingSystem.IsWindows(), "Windows has no file modes.");
+        Skip.If(OperatingSystem.IsWindows(), "Windows does not have Unix file modes.");
         IdentityStore.LoadOrCreate(Data, _time);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(Data));
         Assert.All(Directory.GetFiles(Data), f => Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(f)));
@@ -45,7 +45,7 @@ public sealed class IdentityStoreTests : IDisposable
     [InlineData("wallet.key")]
     public void A_key_file_that_others_can_read_is_refused_with_the_command_that_closes_it(string file)
     {
-        Skip.If(OperatingSystem.IsWindows(), "Windows has no file modes.");
+        Skip.If(OperatingSystem.IsWindows(), "Windows does not have Unix file modes.");
         IdentityStore.LoadOrCreate(Data, _time);
         File.SetUnixFileMode(Path.Combine(Data, file), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
         var error = Assert.Throws<IdentityStoreException>(() => IdentityStore.LoadOrCreate(Data, _time));
@@ -78,7 +78,7 @@ public sealed class IdentityStoreTests : IDisposable
         content[^2] = content[^2] == '1' ? (byte)'2' : (byte)'1';
         File.WriteAllBytes(path, content);
         var error = Assert.Throws<IdentityStoreException>(() => IdentityStore.LoadOrCreate(Data, _time));
-        Assert.Contains("does not bind", error.Message, StringComparison.Ordinal);
+        Assert.Contains("is not a valid binding", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class IdentityStoreTests : IDisposable
     [Fact]
     public async Task Many_starts_at_once_agree_on_one_identity()
     {
-        // Often: a key that another start replaces is seen once in a hundred times.
+        // Repeat many times, because the race in which one start replaces another's key occurs in about 1 of 100 rounds.
         for (var round = 0; round < 100; round++)
         {
             var data = Path.Combine(Data, $"{round}");

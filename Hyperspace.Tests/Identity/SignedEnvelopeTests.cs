@@ -113,7 +113,7 @@ public class SignedEnvelopeTests
     [Fact]
     public void What_a_stranger_added_is_not_carried_on()
     {
-        // Field 99, length-delimited, 3 bytes: unknown, hence unsigned.
+        // Append field 99 (length-delimited, 3 bytes). The field is unknown, so the signature does not cover it.
         byte[] added = [.. Sealed.Bytes.Span, 0x9a, 0x06, 0x03, 1, 2, 3];
         var opened = SignedEnvelope.Open(added, Now, out _);
         Assert.Equal(Sealed.Bytes.ToArray(), opened!.Bytes.ToArray());

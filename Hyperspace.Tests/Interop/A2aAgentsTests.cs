@@ -6,13 +6,13 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The agents of <c>Interop/js/a2a</c>, which the official SDKs serve, in a process of their own.</summary>
+/// <summary>Runs the agents in <c>Interop/js/a2a</c>, which are built on the official A2A SDKs, in a separate process.</summary>
 public sealed class A2aPartner : IAsyncLifetime
 {
     private string? _missing;
     private McpPartner.HttpServer? _server;
 
-    /// <summary>Where they are.</summary>
+    /// <summary>The base URL of the agents.</summary>
     public string Url
     {
         get
@@ -33,7 +33,7 @@ public sealed class A2aPartner : IAsyncLifetime
         }
     }
 
-    /// <summary>What the official client says of an agent, which it knows by its card alone.</summary>
+    /// <summary>Runs the official client against an agent, given only the agent's card, and returns the client's report.</summary>
     public static Task<JsonNode> UseAsync(string cardUrl, string token, string binding, string text) =>
         NpmFolder.SayAsync("a2a", "client.mjs", cardUrl, token, binding, text);
 
@@ -46,7 +46,7 @@ public sealed class A2aPartner : IAsyncLifetime
     }
 }
 
-/// <summary>A2A agents that know nothing of Hyperspace, announced at one peer, and found, called and paid through another.</summary>
+/// <summary>Tests unmodified A2A agents that are announced on one peer and are discovered, called and paid through another.</summary>
 [Collection(PaidPairCollection.Name)]
 public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : IClassFixture<A2aPartner>
 {
@@ -92,7 +92,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
         Assert.Equal((0, 0.002m), (failed["cost"]!.GetValue<decimal>(), failed["refunded"]!.GetValue<decimal>()));
     }
 
-    /// <summary>Complaint: the card says 1.0, and the official client can't do with it what the card says.</summary>
+    /// <summary>Regression test: the card declared A2A 1.0, but the official client could not use the features that it advertised.</summary>
     [ThoroughTheory]
     [InlineData("JSONRPC", true)]
     [InlineData("HTTP+JSON", true)]
@@ -256,8 +256,8 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
             "id"
         ]!.GetValue<string>();
 
-        // A first call may end before the agent has said which task it is.
-        await pair.UntilAsync("a task is cancelled", async () =>
+        // The first call may time out before the agent has returned its task id.
+        await pair.UntilAsync("a task is canceled", async () =>
         {
             var error = await Assert.ThrowsAsync<CommandException>(() =>
                 pair.Payee.Api.CallAsync(
@@ -271,7 +271,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
                     }
                 )
             );
-            Assert.Contains("did not answer within 500 ms", error.Message, StringComparison.Ordinal);
+            Assert.Contains("timed out after 500 ms", error.Message, StringComparison.Ordinal);
             return (await CallAsync(pair, id, new { message = "cancelled" }))["structured"]!["cancelled"]!.GetValue<int>() > 0;
         });
     }
@@ -288,11 +288,11 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
         )!;
         Assert.Contains("supportedInterfaces", announced["note"]!.GetValue<string>(), StringComparison.Ordinal);
         var id = announced["toolId"]!.GetValue<string>();
-        await pair.UntilAsync("the agent is found", async () => await Finds("tool.discover") && await Finds("matrix.search"));
+        await pair.UntilAsync("the agent is discovered", async () => await Finds("tool.discover") && await Finds("matrix.search"));
         var card = (await pair.Payer.Api.CallAsync("bridge.agentCard", new JsonObject { ["toolId"] = id }))!;
         Assert.Equal((pair.Payee.PeerId, "Woodcuts"), (card["provider"]!.GetValue<string>(), card["card"]!["skills"]![0]!["name"]!.GetValue<string>()));
         var error = await Assert.ThrowsAsync<CommandException>(() => CallAsync(pair, id, new { message = "hello" }));
-        Assert.Contains("can only be found, not called", error.Message, StringComparison.Ordinal);
+        Assert.Contains("is discoverable but not callable", error.Message, StringComparison.Ordinal);
 
         async Task<bool> Finds(string method) =>
             (await pair.Payer.Api.CallAsync(method, new JsonObject { ["query"] = "woodcuts" }))!.AsArray().Any(found => found!["id"]!.GetValue<string>() == id);
@@ -303,7 +303,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
         var announced = await pair.Payee.Api.CallAsync("bridge.announceA2AAgent", new JsonObject { ["agentCard"] = card, ["price"] = price });
         Assert.Null(announced!["note"]);
         var id = announced["toolId"]!.GetValue<string>();
-        await pair.UntilAsync("the payer knows the agent", async () =>
+        await pair.UntilAsync("the payer has discovered the agent", async () =>
             (await pair.Payer.Api.CallAsync("tool.discover", new JsonObject { ["query"] = "zeppelins", ["limit"] = 50 }))!
                 .AsArray()
                 .Any(t => t!["id"]!.GetValue<string>() == id)

@@ -8,7 +8,7 @@ using Hyperspace.Tests.Tasks;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>A peer as an Agent Protocol server, whose runs are done by an agent at another peer.</summary>
+/// <summary>Tests a peer as an Agent Protocol server. An agent on another peer executes the runs.</summary>
 public sealed class AgentProtocolTests : IAsyncLifetime
 {
     private MemoryNetwork _network = null!;
@@ -175,7 +175,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
         await Eventually.SeenAsync(() => TaskAsync(task), seen => seen["output"]?.GetValue<string>() == "Read.");
     }
 
-    // From the second message on it is given the conversation.
+    // From the second message on, the agent receives the whole conversation.
     private static Task<JsonNode?> Shout(TaskAgent agent, JsonNode task)
     {
         var messages = (task["data"] as JsonObject)?["messages"]?.AsArray();
@@ -194,7 +194,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
         return null;
     }
 
-    /// <summary>Waits for a run, and is gone before it has ended; gives its task.</summary>
+    /// <summary>Starts a run, disconnects while waiting for it, and returns its task id.</summary>
     private async Task<string> LeaveAsync(string onDisconnect)
     {
         using var client = new CancellationTokenSource();

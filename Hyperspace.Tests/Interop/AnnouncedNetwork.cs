@@ -4,14 +4,14 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The tests of the SDKs share two peers.</summary>
+/// <summary>The collection of SDK tests, which share two peers.</summary>
 [CollectionDefinition(Name)]
 public sealed class SdkCollection : ICollectionFixture<AnnouncedNetwork>, ICollectionFixture<TypeScriptSdk>
 {
     public const string Name = "Hyperspace.Tests.Interop.Sdk";
 }
 
-/// <summary>Two peers that know each other: an agent's, and one that offers what the announcement's samples look for.</summary>
+/// <summary>Two connected peers: the agent's peer, and a provider of the capabilities that the announcement's code samples search for.</summary>
 public sealed class AnnouncedNetwork : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-announced-");
@@ -19,13 +19,13 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
     /// <summary>The data directory of the agent's peer.</summary>
     public string Data => Path.Combine(_directory.FullName, "agent");
 
-    /// <summary>Where the agent's peer runs: relative commands begin here.</summary>
+    /// <summary>The working directory of the agent's peer. Relative command paths are resolved against it.</summary>
     public string WorkingDirectory => _directory.FullName;
 
     /// <summary>The agent's peer.</summary>
     internal ChildPeer Agent { get; private set; } = null!;
 
-    /// <summary>Who offers.</summary>
+    /// <summary>The peer that offers the tools and skills.</summary>
     internal ChildPeer Provider { get; private set; } = null!;
 
     public async Task InitializeAsync()
@@ -48,7 +48,7 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>Starts the agent's peer anew, with a chain on which its wallet has tokens.</summary>
+    /// <summary>Restarts the agent's peer with a chain on which its wallet has tokens.</summary>
     internal async Task UseAsync(LocalChain chain, ulong tokens)
     {
         await Agent.DisposeAsync();
@@ -60,7 +60,7 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
 
     private Task UntilKnownAsync() =>
         Eventually.TrueOfAsync(
-            "the agent's peer knows what is offered",
+            "the agent's peer has discovered the provider's capabilities",
             async () =>
                 (await Agent.Api.CallAsync("matrix.search", new JsonObject { ["query"] = "deploy my app to kubernetes with monitoring" }))!.AsArray().Count >= 3
                 && (await Agent.Api.CallAsync("tool.discover", new JsonObject { ["query"] = "web-research" }))!.AsArray().Count > 0,

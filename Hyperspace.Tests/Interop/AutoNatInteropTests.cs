@@ -7,9 +7,9 @@ using Hyperspace.Tests.Libp2p.Switch;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// AutoNAT with js-libp2p, both version lines. js neither dials private addresses back nor asks for its own, and that cannot be changed: on
-/// loopback there are only refusals. Where this machine has the address 11.0.0.2 too (a network namespace of its own can give it), the dial
-/// back itself is shown.
+/// Tests AutoNAT against js-libp2p 2 and 3. js-libp2p never dials back private addresses or requests a dial-back for its own, and this is not configurable, so
+/// only refusals can be tested on loopback. A successful dial-back is tested if this machine also has the address 11.0.0.2, for example in a separate network
+/// namespace.
 /// </summary>
 [Collection(JsPartnerCollection.Name)]
 public class AutoNatInteropTests(JsPartner js)
@@ -41,7 +41,7 @@ public class AutoNatInteropTests(JsPartner js)
         server.Answered += (_, status) => answers.TrySetResult(status);
         await using var peer = await js.StartAsync(line, new { autoNat = true, listen = new[] { $"/ip4/{PublicAddress}/tcp/{port}" } });
 
-        // js tells nobody of a public address before it is confirmed.
+        // js-libp2p does not advertise a public address until the address is confirmed.
         await us.Switch.DialAsync(Multiaddr.Parse($"/ip4/{PublicAddress}/tcp/{port}/p2p/{peer.PeerId}"));
         Assert.Equal(DialBackStatus.Ok, await answers.Task.WaitAsync(TestSwitch.Timeout));
     }
@@ -56,7 +56,7 @@ public class AutoNatInteropTests(JsPartner js)
         }
         catch (SocketException)
         {
-            Skip.If(true, $"This machine does not have the address {PublicAddress}; js-libp2p asks for no private address.");
+            Skip.If(true, $"This machine does not have the address {PublicAddress}, and js-libp2p does not request dial-backs for private addresses.");
             throw;
         }
     }

@@ -6,7 +6,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>What real MCP servers answer, as a peer gets it that buys it from another one.</summary>
+/// <summary>Verifies that content from real MCP servers reaches a peer that buys the call from another peer.</summary>
 [Collection(PaidPairCollection.Name)]
 public sealed class CarriedContentTests(McpPartner partner, PaidPairFixture fixture) : IClassFixture<McpPartner>, IAsyncLifetime
 {
@@ -44,7 +44,7 @@ public sealed class CarriedContentTests(McpPartner partner, PaidPairFixture fixt
         Assert.NotEmpty(Convert.FromBase64String(embedded["blocks"]![1]!["resource"]!["blob"]!.GetValue<string>()));
         Assert.Contains("resource_link", Types(await InvokeAsync(tools["get-resource-links"])));
 
-        // What is learnt from and shown of the session is text.
+        // The session trace, which is used for learning and display, contains only text.
         var trace = (await _pair.SessionAsync(_session))["trace"]!.ToJsonString();
         Assert.Contains("[image image/png", trace, StringComparison.Ordinal);
         Assert.DoesNotContain(Convert.ToBase64String(bytes[..30]), trace, StringComparison.Ordinal);
@@ -75,7 +75,7 @@ public sealed class CarriedContentTests(McpPartner partner, PaidPairFixture fixt
 
     private static IEnumerable<string> Types(JsonNode result) => result["blocks"]!.AsArray().Select(b => b!["type"]!.GetValue<string>());
 
-    /// <summary>Offers tools of a server at the payee for <see cref="PaidPair.Price"/>; their ids by their names at the server.</summary>
+    /// <summary>Offers a server's tools on the payee for <see cref="PaidPair.Price"/>. Returns the tool ids, keyed by the server's tool names.</summary>
     private async Task<Dictionary<string, string>> SellAsync(McpServerSpec spec, params string[] tools)
     {
         var registered = await _pair.Payee.Api.CallAsync(

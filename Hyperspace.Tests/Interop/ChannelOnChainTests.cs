@@ -13,7 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>A channel between two peers whose deposit lies in the escrow of a real EVM, from the authorization to the refund.</summary>
+/// <summary>Tests a channel between two peers whose deposit is held in escrow on a real EVM, from authorization to refund.</summary>
 public class ChannelOnChainTests
 {
     private const ulong Tokens = 10_000_000;
@@ -68,7 +68,7 @@ public class ChannelOnChainTests
             );
     }
 
-    private static T Expect<T>(object reply) => reply is T expected ? expected : throw new Xunit.Sdk.XunitException($"Answered with {reply}");
+    private static T Expect<T>(object reply) => reply is T expected ? expected : throw new Xunit.Sdk.XunitException($"Unexpected response: {reply}");
 
     private static Task<EngineFixture> StartAsync(PeerIdentity identity, LocalChain chain, LoopbackNetwork network) =>
         EngineFixture.StartAsync(

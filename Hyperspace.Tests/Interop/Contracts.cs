@@ -2,13 +2,13 @@ using System.Text.Json;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>What <c>contracts/</c> compiles to, as it is checked in.</summary>
+/// <summary>Provides access to the checked-in build output of <c>contracts/</c>.</summary>
 internal static class Contracts
 {
-    /// <summary>The folder in the source tree.</summary>
+    /// <summary>The path of the contracts folder in the source tree.</summary>
     public static string Folder { get; } = Path.GetFullPath(Path.Combine(NpmFolder.PathOf("."), "..", "..", "..", "contracts"));
 
-    /// <summary>The code that creates a contract; its constructor's arguments follow.</summary>
+    /// <summary>Returns a contract's creation bytecode. The caller appends the constructor arguments.</summary>
     public static byte[] BytecodeOf(string contract)
     {
         using var artefact = JsonDocument.Parse(File.ReadAllBytes(Path.Combine(Folder, "compiled", contract + ".json")));

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The compiled contracts that are checked in are what their sources compile to.</summary>
+/// <summary>Verifies that the checked-in compiled contracts match their sources.</summary>
 public class ContractsTests
 {
     private static readonly TimeSpan CompileTimeout = TimeSpan.FromMinutes(2);

@@ -5,7 +5,7 @@ using Hyperspace.Tests.Memory;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The dashboard in Chromium, over two real peers.</summary>
+/// <summary>Tests the dashboard in Chromium with two real peers.</summary>
 public sealed class DashboardTests
 {
     private const string Folder = "dashboard";
@@ -46,7 +46,7 @@ public sealed class DashboardTests
     public async Task A_seller_offers_a_tool_sees_it_sold_changes_its_price_and_withdraws_it()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
-        Skip.IfNot(folders.Any(f => Names.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed: 'apt-get install chromium' does that.");
+        Skip.IfNot(folders.Any(f => Names.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
         var missing = await NpmFolder.InstallAsync(Folder);
         Skip.If(missing is not null, missing);
         await using var network = await MemoryNetwork.StartAsync(2);

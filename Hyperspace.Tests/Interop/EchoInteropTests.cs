@@ -3,7 +3,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Echo with half-close against js-libp2p, both version lines: whoever asks compares what comes back and waits for the other side's end.</summary>
+/// <summary>Tests echo with half-close against js-libp2p 2 and 3. The initiator compares the returned bytes and waits for the remote side to close.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class EchoInteropTests(JsPartner js)
 {

@@ -6,7 +6,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>One channel of an escrow contract and its two parties.</summary>
+/// <summary>A channel in an escrow contract, with its payer and payee.</summary>
 internal sealed record EscrowChannelFixture(
     LocalChain Chain,
     Secp256k1Wallet Payer,
@@ -17,15 +17,15 @@ internal sealed record EscrowChannelFixture(
     ReadOnlyMemory<byte> Signer
 )
 {
-    /// <summary>Tokens that the payer had before it opened the channel.</summary>
+    /// <summary>The payer's token balance before the channel was opened.</summary>
     public BigInteger FundedWith { get; } = 20_000_000;
 
     public ReadOnlyMemory<byte> Token => Chain.Options.Token.Address;
 
-    /// <summary>What the escrow computes as the channel's id.</summary>
+    /// <summary>The channel id, as computed by the escrow contract.</summary>
     public byte[] Id { get; private init; } = [];
 
-    /// <summary>Two funded parties, no channel yet.</summary>
+    /// <summary>Creates and funds both parties without opening the channel.</summary>
     public static async Task<EscrowChannelFixture> PrepareAsync(
         LocalChain chain,
         string label,
@@ -58,7 +58,7 @@ internal sealed record EscrowChannelFixture(
         return at with { Id = id };
     }
 
-    /// <summary>As above, with the channel open.</summary>
+    /// <summary>Creates and funds both parties and opens the channel.</summary>
     public static async Task<EscrowChannelFixture> OpenAsync(
         LocalChain chain,
         string label,
@@ -89,7 +89,7 @@ internal sealed record EscrowChannelFixture(
             new Dictionary<string, object> { ["channelId"] = id ?? Id, ["cumulativeAmount"] = cumulative }
         );
 
-    /// <summary>The payer's signature over a cumulative amount.</summary>
+    /// <summary>Returns the payer's signature for a cumulative amount.</summary>
     public byte[] Voucher(ulong cumulative, ulong? chainId = null, ReadOnlyMemory<byte>? escrow = null, string? domain = null, byte[]? id = null) =>
         Payer.SignDigest(Digest(cumulative, chainId, escrow, domain, id));
 
@@ -100,17 +100,17 @@ internal sealed record EscrowChannelFixture(
 
     public Task<BigInteger> TokensOfPayee() => Chain.TokensOfAsync(Payee.Address);
 
-    /// <summary>What of this channel's money the escrow would still hold.</summary>
+    /// <summary>Returns the amount of this channel's funds that the escrow should still hold.</summary>
     public async Task<BigInteger> TokensOfEscrowOf(EscrowChannel channel) => FundedWith - await TokensOfPayer() - (BigInteger)channel.Settled;
 
     public Task PayerSends(byte[] data, ReadOnlyMemory<byte>? to = null) => SendsAsync(Payer, to ?? Escrow, data);
 
     public Task PayeeSends(byte[] data) => SendsAsync(Payee, Escrow, data);
 
-    /// <summary>Why the contract refuses this.</summary>
+    /// <summary>Asserts that a transaction from the payer reverts, and returns the revert reason.</summary>
     public Task<string> PayerIsRefused(byte[] data, ReadOnlyMemory<byte>? to = null) => RefusedAsync(Payer, to ?? Escrow, data);
 
-    /// <summary>Why the contract refuses this.</summary>
+    /// <summary>Asserts that a transaction from the payee reverts, and returns the revert reason.</summary>
     public Task<string> PayeeIsRefused(byte[] data, ReadOnlyMemory<byte>? to = null) => RefusedAsync(Payee, to ?? Escrow, data);
 
     private async Task SendsAsync(Secp256k1Wallet from, ReadOnlyMemory<byte> to, byte[] data) => Assert.True((await Chain.SendAsync(from, to, data)).Succeeded);

@@ -3,7 +3,9 @@ using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Channels that are funded by a signature (EIP-3009), which others bring onto the chain: it funds what was signed for, or nothing.</summary>
+/// <summary>
+/// Tests channels funded by an EIP-3009 authorization that another party submits. An authorization can fund only the channel that it was signed for.
+/// </summary>
 public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<AnvilPartner>
 {
     private const ulong Deposit = 5_000_001;
@@ -50,7 +52,7 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
         );
         Assert.Equal("invalid signature", await at.PayeeIsRefused(Open(at.Payer.SignDigest(good.Digest(chain.TokenDomain)))));
 
-        // Past the escrow it is good for nothing.
+        // The authorization cannot be used directly on the token to bypass the escrow.
         Assert.Equal("invalid signature", await at.PayeeIsRefused(TokenCalls.TransferWithAuthorization(good, signature), at.Token));
 
         await at.PayeeSends(Open(signature));
@@ -113,7 +115,7 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
         await at.PayerSends(Abi.Call("setFee(uint256)", 0), token);
         await at.PayerSends(Act(open), token);
 
-        // The token is the payer itself: in the middle of its withdrawal it asks for it once more.
+        // The token contract is also the payer. It reenters the escrow to withdraw again during its refund.
         var id = await chain.Node.CallAsync(
             at.Escrow,
             Abi.Call(

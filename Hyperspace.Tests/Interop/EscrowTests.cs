@@ -5,7 +5,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The escrow contract on anvil, under each chain id that it is meant for: where money goes, and who is refused.</summary>
+/// <summary>Tests fund transfers and access control of the escrow contract on anvil, for each supported chain id.</summary>
 public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner>
 {
     private const ulong Deposit = 5_000_001;
@@ -48,7 +48,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
         var asked = (await at.ChannelAsync()).CloseRequestedAt;
         Assert.True(asked > 0);
 
-        // The payee may still claim, and asking again does not start the time anew.
+        // The payee can still settle, and a second close request does not restart the grace period.
         await at.PayeeSends(EscrowCalls.Settle(at.Id, 25, at.Voucher(25)));
         await at.Chain.AdvanceAsync(TimeSpan.FromSeconds(EscrowCalls.CloseGraceSeconds - 30));
         await at.PayerSends(EscrowCalls.RequestClose(at.Id));
@@ -103,7 +103,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
         Assert.Equal("AmountNotIncreasing", await at.PayeeIsRefused(Settle(at.Voucher(99), 99)));
         Assert.Equal(100, await at.TokensOfPayee());
 
-        // Claiming nothing more needs no voucher.
+        // Closing without claiming more does not require a voucher.
         await at.PayeeSends(EscrowCalls.Close(at.Id, 100, []));
         Assert.Equal(at.FundedWith - 100, await at.TokensOfPayer());
     }
@@ -166,7 +166,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
         Assert.Equal(7, await legacy.TokensOfPayee());
     }
 
-    // The other signature of the same key over the same digest.
+    // Returns the high-s counterpart of a signature, which recovers the same key for the same digest.
     private static byte[] Malleable(byte[] signature)
     {
         var order = BigInteger.Parse(

@@ -1,6 +1,6 @@
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The programs in <c>examples</c> run by the command that their pages name.</summary>
+/// <summary>Runs the programs in <c>examples</c> with their documented commands.</summary>
 [Collection(SdkCollection.Name)]
 public sealed class ExamplesTests(TypeScriptSdk sdk)
 {

@@ -3,7 +3,7 @@ using Hyperspace.Tests.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>GossipSub against js-libp2p, both version lines and both directions.</summary>
+/// <summary>Tests GossipSub against js-libp2p 2 and 3 in both directions.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class GossipSubInteropTests(JsPartner js)
 {
@@ -59,14 +59,14 @@ public class GossipSubInteropTests(JsPartner js)
         Assert.Equal("late"u8.ToArray(), (await GossipPeer.NextAsync(peer.Messages)).Data);
 
         await peer.CallAsync("unsubscribe", new { topic = Topic });
-        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == 0 && us.Gossip.MeshOf(Topic).Count == 0, what: "js has left");
+        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == 0 && us.Gossip.MeshOf(Topic).Count == 0, what: "the js peer has unsubscribed");
         await peer.SubscribeAsync(Topic);
-        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == 1, what: "js is back");
+        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == 1, what: "the js peer has resubscribed");
         await us.Gossip.PublishAsync(Topic, "back"u8.ToArray());
         Assert.Equal("back"u8.ToArray(), (await GossipPeer.NextAsync(peer.Messages)).Data);
 
         subscription.Dispose();
-        await Eventually.TrueAsync(async () => !await SubscribesAtAsync(peer, us), what: "js knows that we left");
+        await Eventually.TrueAsync(async () => !await SubscribesAtAsync(peer, us), what: "the js peer has received our unsubscription");
         Assert.True(await ScoreAtAsync(peer, us) >= 0);
     }
 
@@ -75,7 +75,7 @@ public class GossipSubInteropTests(JsPartner js)
     [InlineData(3)]
     public async Task Messages_of_every_size_are_pulled_by_id_both_ways_when_there_is_no_mesh(int line)
     {
-        // Without flood publish, and with no room in the mesh of whoever publishes, IHAVE and IWANT are the only way.
+        // With flood publishing off and a mesh size of zero, messages can travel only by IHAVE and IWANT.
         await using var peer = await js.StartAsync(
             line,
             new
@@ -106,7 +106,7 @@ public class GossipSubInteropTests(JsPartner js)
         await ConnectAsync(us, peer, weDial: true);
         await Eventually.TrueAsync(
             async () => us.Gossip.SubscribersOf(Topic).Count == 1 && await SubscribesAtAsync(peer, us),
-            what: "both know the other's topic"
+            what: "each peer has received the other's subscription"
         );
         Assert.Empty(us.Gossip.MeshOf(Topic));
 
@@ -192,7 +192,7 @@ public class GossipSubInteropTests(JsPartner js)
             async () =>
                 us.Gossip.MeshOf(Topic).Contains(peer.PeerId)
                 && JsPeer.Strings(await peer.CallAsync("mesh", new { topic = Topic }), "peers").Contains(us.PeerId.ToString()),
-            what: "each is in the other's mesh"
+            what: "each peer is in the other's mesh"
         );
 
     private static async Task<bool> SubscribesAtAsync(JsPeer peer, GossipPeer us) =>

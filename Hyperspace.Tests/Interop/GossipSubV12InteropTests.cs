@@ -4,7 +4,7 @@ using Hyperspace.Tests.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>What GossipSub v1.1 and v1.2 add, against js-libp2p 3.3: IDONTWANT, peer exchange, and many js peers around one of ours.</summary>
+/// <summary>Tests GossipSub v1.1 and v1.2 features against js-libp2p 3.3: IDONTWANT, peer exchange, and many js peers connected to one local peer.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class GossipSubV12InteropTests(JsPartner js)
 {
@@ -12,7 +12,7 @@ public class GossipSubV12InteropTests(JsPartner js)
     private const string Other = "hyperspace/tasks/other";
     private static readonly byte[] Large = new byte[1000];
 
-    // js forgets refusals after mcacheLength heartbeats; this leaves time to look.
+    // js-libp2p drops IDONTWANT entries after mcacheLength heartbeats. A large value gives the test time to read them.
     private static readonly object Options = new { gossip = new { mcacheLength = 60, mcacheGossip = 3 } };
 
     [ThoroughFact]
@@ -30,7 +30,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         }
 
         await bringer.PublishAsync(Topic, Large);
-        await Eventually.TrueAsync(async () => await RefusalsAtAsync(other, us) == 1, what: "js has heard our IDONTWANT");
+        await Eventually.TrueAsync(async () => await RefusalsAtAsync(other, us) == 1, what: "the js peer has received our IDONTWANT");
         Assert.Equal((0, 0), (us.Gossip.Counters.Delivered, await RefusalsAtAsync(bringer, us)));
         verdict.SetResult(Validation.Accept);
         Assert.Equal(Large, (await GossipPeer.NextAsync(other.Messages)).Data);
@@ -51,10 +51,10 @@ public class GossipSubV12InteropTests(JsPartner js)
         await author.DialAsync(refuser.Addresses[0]);
         await Eventually.TrueAsync(
             async () => JsPeer.Strings(await author.CallAsync("subscribers", new { topic = Topic }), "peers").Count == 2,
-            what: "the js peers know each other's topic"
+            what: "the js peers have received each other's subscriptions"
         );
 
-        // The author floods, so both get it; then the refuser tells us, and only after that, on the same stream, publishes the other message.
+        // The author flood-publishes, so both peers receive the message. The refuser then sends IDONTWANT, followed by the second message on the same stream.
         await author.PublishAsync(Topic, Large);
         Assert.Equal(author.PeerId.ToString(), (await GossipPeer.NextAsync(refuser.Messages)).From);
         await refuser.PublishAsync(Other, "later"u8.ToArray());
@@ -93,7 +93,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         await using var us = await GossipPeer.StartAsync(new GossipSubOptions { Parameters = parameters });
         us.Subscribe(Topic);
         await us.Network.Switch.DialAsync(pruner.Addresses[0]);
-        await Eventually.TrueAsync(() => us.Network.Switch.ConnectedPeers.Contains(introduced.PeerId), what: "we have dialled the peer that js introduced");
+        await Eventually.TrueAsync(() => us.Network.Switch.ConnectedPeers.Contains(introduced.PeerId), what: "we have dialed the peer that the js peer suggested");
         Assert.DoesNotContain(pruner.PeerId, us.Gossip.MeshOf(Topic));
     }
 
@@ -116,7 +116,7 @@ public class GossipSubV12InteropTests(JsPartner js)
             ),
             "peers"
         );
-        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == Count, what: "all twenty subscribe");
+        await Eventually.TrueAsync(() => us.Gossip.SubscribersOf(Topic).Count == Count, what: "all 20 js peers have subscribed");
         await Eventually.TrueAsync(() => us.Gossip.MeshOf(Topic).Count > 0, what: "a mesh has formed");
         await us.Gossip.PublishAsync(Topic, "ours"u8.ToArray());
         await host.CallAsync("swarmPublish", new { topic = Topic });
@@ -129,7 +129,7 @@ public class GossipSubV12InteropTests(JsPartner js)
         Assert.Equal(peers.ToHashSet(), authors);
         await Eventually.TrueAsync(
             async () => (await host.CallAsync("swarmReceived")).GetProperty("counts").EnumerateArray().All(c => c.GetInt32() == Count),
-            what: "each of the twenty has heard the nineteen others and us"
+            what: "each js peer has received the messages of the other 19 and ours"
         );
         var scores = (await host.CallAsync("swarmScores", new { peer = us.PeerId.ToString() })).GetProperty("scores").EnumerateArray();
         Assert.All(scores, s => Assert.True(s.GetDouble() >= 0));
@@ -144,7 +144,7 @@ public class GossipSubV12InteropTests(JsPartner js)
             async () =>
                 us.Gossip.MeshOf(topic).Contains(peer.PeerId)
                 && JsPeer.Strings(await peer.CallAsync("mesh", new { topic }), "peers").Contains(us.PeerId.ToString()),
-            what: "each is in the other's mesh"
+            what: "each peer is in the other's mesh"
         );
     }
 

@@ -1,6 +1,6 @@
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Marks tests that need js-libp2p; they run one class at a time, after its packages are installed.</summary>
+/// <summary>The collection of tests that need js-libp2p. The classes run one at a time, after the npm packages are installed.</summary>
 [CollectionDefinition(Name)]
 public sealed class JsPartnerCollection : ICollectionFixture<JsPartner>
 {
@@ -8,9 +8,8 @@ public sealed class JsPartnerCollection : ICollectionFixture<JsPartner>
 }
 
 /// <summary>
-/// Installs js-libp2p's version lines (folders <c>Interop/js/libp2p-2</c> and <c>libp2p-3</c>) once per checkout, and
-/// again when a lock file changes. Without node and npm the tests are skipped with the reason, and so are those with the older
-/// line unless everything is to run.
+/// Installs js-libp2p 2 and 3 (<c>Interop/js/libp2p-2</c> and <c>libp2p-3</c>) once per checkout, and again when a lock file changes. Tests are skipped with a
+/// reason if node or npm is missing. Tests with version 2 run only in the thorough suite.
 /// </summary>
 public sealed class JsPartner : IAsyncLifetime
 {
@@ -29,7 +28,7 @@ public sealed class JsPartner : IAsyncLifetime
 
     public Task DisposeAsync() => Task.CompletedTask;
 
-    /// <summary>Starts a node of the line (2 or 3), or skips the test when there is no node to start it with.</summary>
+    /// <summary>Starts a js-libp2p peer of the given major version (2 or 3), or skips the test if that version is unavailable.</summary>
     public async Task<JsPeer> StartAsync(int line, object? options = null)
     {
         Skip.If(line != Newest && !Thorough.IsOn, Thorough.Skip);

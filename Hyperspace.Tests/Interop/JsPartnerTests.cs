@@ -1,6 +1,6 @@
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The harness itself: both version lines of js-libp2p start, and talk to each other.</summary>
+/// <summary>Tests the harness itself: js-libp2p 2 and 3 both start and can communicate with each other.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class JsPartnerTests(JsPartner js)
 {

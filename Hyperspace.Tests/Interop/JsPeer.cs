@@ -21,20 +21,19 @@ public sealed class JsPeer : IAsyncDisposable
         _sorting = SortAsync();
     }
 
-    /// <summary>The process and its lines.</summary>
+    /// <summary>The node's process and its JSON Lines interface.</summary>
     public JsonLinesPeer Lines { get; }
 
     public PeerId PeerId => Lines.PeerId;
 
-    /// <summary>Listen addresses, each with its <c>/p2p/…</c>.</summary>
+    /// <summary>The listen addresses, each with a <c>/p2p/…</c> suffix.</summary>
     public IReadOnlyList<Multiaddr> Addresses => Lines.Addresses;
 
-    /// <summary>Messages on the topics that the node subscribed to, in the order in which it delivered them.</summary>
+    /// <summary>The messages received on subscribed topics, in delivery order.</summary>
     public ChannelReader<JsMessage> Messages => _messages.Reader;
 
     /// <summary>
-    /// Starts a node; <paramref name="options"/> become its JSON argument (<c>listen</c>, <c>kadProtocol</c>, <c>earlyMuxer</c>,
-    /// <c>gossip</c>).
+    /// Starts a node and passes <paramref name="options"/> as its JSON argument (<c>listen</c>, <c>kadProtocol</c>, <c>earlyMuxer</c>, <c>gossip</c>).
     /// </summary>
     public static async Task<JsPeer> StartAsync(int line, object? options = null) =>
         new(
@@ -47,7 +46,7 @@ public sealed class JsPeer : IAsyncDisposable
             )
         );
 
-    /// <summary>Runs a command and returns its reply; a refusal or silence is an exception that carries the node's stderr.</summary>
+    /// <summary>Runs a command and returns its reply. On an error or timeout, throws an exception that includes the node's stderr.</summary>
     public Task<JsonElement> CallAsync(string cmd, object? arguments = null, TimeSpan? timeout = null) => Lines.CallAsync(cmd, arguments, timeout);
 
     public async Task<PeerId> DialAsync(Multiaddr address) =>
@@ -59,14 +58,14 @@ public sealed class JsPeer : IAsyncDisposable
     public async Task<byte[]> EchoAsync(PeerId peer, byte[] data) =>
         (await CallAsync("echo", new { peer = peer.ToString(), data = Convert.ToBase64String(data) })).GetProperty("data").GetBytesFromBase64();
 
-    /// <summary>The protocols that the node's identify has stored for a peer (empty before that).</summary>
+    /// <summary>Returns the protocols that the node has stored for a peer. The list is empty until Identify completes.</summary>
     public async Task<IReadOnlyList<string>> ProtocolsAsync(PeerId peer) => Strings(await CallAsync("protocols", new { peer = peer.ToString() }), "protocols");
 
     public Task SubscribeAsync(string topic) => CallAsync("subscribe", new { topic });
 
     public Task<JsonElement> PublishAsync(string topic, byte[] data) => CallAsync("publish", new { topic, data = Convert.ToBase64String(data) });
 
-    /// <summary>A string array in a reply.</summary>
+    /// <summary>Reads a string array property from a reply.</summary>
     public static IReadOnlyList<string> Strings(JsonElement reply, string property) =>
         [.. reply.GetProperty(property).EnumerateArray().Select(e => e.GetString()!)];
 

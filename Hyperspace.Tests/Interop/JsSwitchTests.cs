@@ -2,7 +2,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>TCP, multistream-select, Noise, Yamux, Identify and Ping against js-libp2p, both version lines and both directions.</summary>
+/// <summary>Tests TCP, multistream-select, Noise, Yamux, Identify and Ping against js-libp2p 2 and 3 in both directions.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class JsSwitchTests(JsPartner js)
 {

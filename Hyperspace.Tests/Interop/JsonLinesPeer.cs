@@ -9,8 +9,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// A libp2p peer in its own process, driven by JSON lines: {id, cmd, …} on its stdin, {id, ok, …} and {event, …} on its
-/// stdout. <c>hyperspace net</c> and the js harness both speak so.
+/// A libp2p peer in a separate process, controlled by JSON Lines. The process reads {id, cmd, …} from stdin and writes {id, ok, …} and {event, …} to stdout.
+/// Both <c>hyperspace net</c> and the js harness use this protocol.
 /// </summary>
 public sealed class JsonLinesPeer : IAsyncDisposable
 {
@@ -42,18 +42,18 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         _reading = ReadLinesAsync();
     }
 
-    /// <summary>The process; its figures may be read.</summary>
+    /// <summary>The child process, exposed so that tests can read its statistics.</summary>
     public Process Process { get; }
 
     public PeerId PeerId { get; private set; } = null!;
 
-    /// <summary>Listen addresses, each with its <c>/p2p/…</c>.</summary>
+    /// <summary>The listen addresses, each with a <c>/p2p/…</c> suffix.</summary>
     public IReadOnlyList<Multiaddr> Addresses { get; private set; } = [];
 
-    /// <summary>Events after the first, and answers that name no command that was sent, in their order.</summary>
+    /// <summary>All events after the initial listening event, and replies that match no pending command, in order of arrival.</summary>
     public ChannelReader<JsonElement> Events => _events.Reader;
 
-    /// <summary>What the process wrote to stderr so far.</summary>
+    /// <summary>The text that the process has written to stderr so far.</summary>
     public string Errors
     {
         get
@@ -65,7 +65,7 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the program, its three standard streams redirected, and waits until it says where it listens.</summary>
+    /// <summary>Starts the program with its standard streams redirected, and waits until it reports its listen addresses.</summary>
     public static async Task<JsonLinesPeer> StartAsync(string name, ProcessStartInfo start)
     {
         (start.RedirectStandardInput, start.RedirectStandardOutput, start.RedirectStandardError) = (true, true, true);
@@ -85,14 +85,14 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs a command and returns its reply; a refusal or silence is an exception that carries the process' stderr.</summary>
+    /// <summary>Runs a command and returns its reply. On an error or timeout, throws an exception that includes the process's stderr.</summary>
     public async Task<JsonElement> CallAsync(string cmd, object? arguments = null, TimeSpan? timeout = null)
     {
         var answer = await AskAsync(cmd, arguments, timeout);
         return answer.GetProperty("ok").GetBoolean() ? answer : throw Failure(cmd, answer.GetProperty("error").GetString()!);
     }
 
-    /// <summary>Runs a command and returns its reply, also one that is a refusal.</summary>
+    /// <summary>Runs a command and returns its reply, even if the reply is an error.</summary>
     public async Task<JsonElement> AskAsync(string cmd, object? arguments = null, TimeSpan? timeout = null)
     {
         var id = Interlocked.Increment(ref _lastId);
@@ -108,7 +108,7 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            throw Failure(cmd, "no answer in time");
+            throw Failure(cmd, "the command timed out");
         }
         finally
         {
@@ -116,7 +116,7 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         }
     }
 
-    /// <summary>Writes a line as it is.</summary>
+    /// <summary>Writes a raw line to the process's stdin.</summary>
     public async Task WriteLineAsync(string line)
     {
         await _stdin.WaitAsync();
@@ -131,7 +131,7 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the process' input, waits for its end and returns its exit code.</summary>
+    /// <summary>Closes the process's stdin, waits for the process to exit and returns its exit code.</summary>
     public async Task<int> EndAsync()
     {
         Process.StandardInput.Close();
@@ -188,10 +188,10 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         }
 
         _events.Writer.TryComplete();
-        _listening.TrySetException(new IOException("the process ended"));
+        _listening.TrySetException(new IOException("the process exited"));
         foreach (var call in _calls.Values)
         {
-            call.TrySetException(Failure("any", "the process ended"));
+            call.TrySetException(Failure("any", "the process exited"));
         }
     }
 

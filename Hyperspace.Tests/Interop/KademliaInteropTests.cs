@@ -7,7 +7,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The DHT with js-libp2p's kad-dht, both version lines: peers, providers and records, each way.</summary>
+/// <summary>Tests the DHT against the kad-dht of js-libp2p 2 and 3: peers, providers and records, in both directions.</summary>
 [Collection(JsPartnerCollection.Name)]
 public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
 {
@@ -37,7 +37,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
         var found = await dht.FindPeerAsync(far.PeerId);
         Assert.Contains(far.Addresses[0].WithoutPeer(), found!.Addresses);
 
-        // Our own search may have dialled it just now: until identify is done, js answers from its store, without addresses.
+        // Our lookup may have just dialed this peer. Until Identify completes, js-libp2p responds from its peer store without addresses.
         await Eventually.TrueAsync(() => JsFindsAsync(far, us));
     }
 
@@ -157,7 +157,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
         var key = "/hyperspace/peer/x"u8.ToArray();
         await dht.PutValueAsync(key, "+9"u8.ToArray());
 
-        // js itself takes any valid record over a better one; the search corrects it.
+        // js-libp2p overwrites a better record with any valid record. Our lookup repairs its copy.
         await PutAsync(near, "+3");
         Assert.Equal("+9", await HeldAsync());
         await Eventually.TrueAsync(async () => Text(await near.CallAsync("dhtGet", new { key = Convert.ToBase64String(key) })) == "+9");
@@ -175,7 +175,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
         await MeetAsync(us, dht, peer);
         var taken = await dht.PutValueAsync("/hyperspace/peer/bad"u8.ToArray(), "bad"u8.ToArray());
 
-        // The older line echoes what it does not store.
+        // Version 2 echoes a record even if it does not store it.
         Assert.Equal(line == 2 ? 1 : 0, taken);
         Assert.Equal(1, await dht.PutValueAsync("/hyperspace/peer/good"u8.ToArray(), "+good"u8.ToArray()));
         await dht.DisposeAsync();
@@ -210,7 +210,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
         await MeetAsync(us, dht, peer);
         dht.Mode = KademliaMode.Client;
 
-        // js also lists the protocols of streams that a peer opened, as a lookup under way does, until that peer says again what it speaks.
+        // js-libp2p also lists the protocols of streams that a peer has opened, such as for an in-flight lookup, until that peer's next Identify push.
         var changes = 0;
         await Eventually.TrueAsync(async () =>
         {
@@ -233,7 +233,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
             ours.Add(await UsAsync(Protocol));
         }
 
-        // A chain of both kinds: everybody meets two, and finds the others through them.
+        // Build a chain of alternating implementations. Each peer connects to its two neighbors and finds the rest through them.
         for (var i = 0; i < 5; i++)
         {
             await MeetAsync(ours[i].Switch, ours[i].Dht, theirs[i]);
@@ -320,7 +320,9 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
         return (node, dht);
     }
 
-    /// <summary>Dials and waits until each stands in the other's table; js takes a peer only after a ping over the DHT's own protocol.</summary>
+    /// <summary>
+    /// Dials a js peer and waits until each side is in the other's routing table. js-libp2p adds a peer only after a ping over the DHT protocol.
+    /// </summary>
     private static async Task MeetAsync(TestSwitch us, KademliaService dht, JsPeer peer)
     {
         var (ourSize, theirSize) = (dht.RoutingTableSize, await SizeAsync(peer));
@@ -344,7 +346,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
         return list;
     }
 
-    /// <summary>Takes what the partner's own validator refuses.</summary>
+    /// <summary>A validator that accepts every record, including those that the js peer rejects.</summary>
     private sealed class AnyValidator : IRecordValidator
     {
         public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => true;

@@ -14,8 +14,8 @@ using Hyperspace.Actors.Micropayments.Channels;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// A chain of its own on anvil, with the test token and both escrows of <c>contracts/</c> on it, deployed through our own
-/// client. The contracts have the same addresses whatever the chain id. Ends with its process id.
+/// A private anvil chain with the test token and both escrows from <c>contracts/</c>, deployed by our own client. The contract addresses are the same for every
+/// chain id. Disposing the chain kills its anvil process.
 /// </summary>
 internal sealed class LocalChain : IAsyncDisposable
 {
@@ -33,19 +33,19 @@ internal sealed class LocalChain : IAsyncDisposable
         _rpc = rpc;
     }
 
-    /// <summary>How a peer is told of this chain.</summary>
+    /// <summary>The options that configure a peer for this chain.</summary>
     public ChainOptions Options { get; private set; }
 
-    /// <summary>Our client, talking to it.</summary>
+    /// <summary>The JSON-RPC client for this chain.</summary>
     public IEvmNode Node => _rpc;
 
-    /// <summary>Reads it.</summary>
+    /// <summary>A reader for this chain's state.</summary>
     public IChainReader Reader => new EvmChainReader(Options, _rpc);
 
-    /// <summary>The EIP-712 domain of its token.</summary>
+    /// <summary>The EIP-712 domain of the test token.</summary>
     public TokenDomain TokenDomain => new(Options.Token.Name, Options.Token.Version, Options.ChainId, Options.Token.Address.Span);
 
-    /// <summary>The same as the file <c>chains.json</c> of a peer's data directory, without escrows.</summary>
+    /// <summary>This chain's configuration in the format of a peer's <c>chains.json</c>. Only the legacy escrow is included.</summary>
     public string ChainsFile =>
         new JsonObject
         {
@@ -68,12 +68,12 @@ internal sealed class LocalChain : IAsyncDisposable
             ),
         }.ToJsonString();
 
-    /// <summary>Why there can be no such chain here; null: there can.</summary>
+    /// <summary>Installs anvil and returns null, or returns the reason why anvil is unavailable.</summary>
     public static Task<string?> WhyMissingAsync() => NpmFolder.InstallAsync("anvil");
 
-    /// <summary>Starts one, or skips the test where anvil cannot be had.</summary>
-    /// <param name="chainId">EIP-155 id.</param>
-    /// <param name="confirmations">Of <see cref="Options"/>.</param>
+    /// <summary>Starts a chain, or skips the test if anvil is unavailable.</summary>
+    /// <param name="chainId">The EIP-155 chain id.</param>
+    /// <param name="confirmations">The number of confirmations to set in <see cref="Options"/>.</param>
     public static async Task<LocalChain> StartAsync(ulong chainId, int confirmations = 0)
     {
         var missing = await WhyMissingAsync();
@@ -118,7 +118,7 @@ internal sealed class LocalChain : IAsyncDisposable
         _anvil.Dispose();
     }
 
-    /// <summary>A wallet out of a label, the same each time, with ether for gas.</summary>
+    /// <summary>Derives a deterministic wallet from a label and funds it with ether for gas.</summary>
     public async Task<Secp256k1Wallet> WalletAsync(string label, ulong tokens = 0)
     {
         var wallet = Secp256k1Wallet.FromPrivateKey(Keccak256.Hash(Encoding.UTF8.GetBytes(label)));
@@ -126,7 +126,7 @@ internal sealed class LocalChain : IAsyncDisposable
         return wallet;
     }
 
-    /// <summary>Gives an account ether for gas, and tokens.</summary>
+    /// <summary>Funds an account with ether for gas and with tokens.</summary>
     public async Task GiveAsync(ReadOnlyMemory<byte> address, ulong tokens)
     {
         await AskAsync("anvil_setBalance", Hex.Of(address.Span), "0x56bc75e2d63100000");
@@ -139,8 +139,8 @@ internal sealed class LocalChain : IAsyncDisposable
     }
 
     /// <summary>
-    /// Puts the token where a public chain has a known one, and under its name, so that clients with plain settings pay in it. Escrows and
-    /// balances know nothing of it.
+    /// Deploys the test token with the address and name of a well-known public token, so that clients with default settings can pay in it. Existing escrows and
+    /// balances are not migrated.
     /// </summary>
     public async Task PoseAsAsync(string address, string name)
     {
@@ -149,19 +149,19 @@ internal sealed class LocalChain : IAsyncDisposable
         await AskAsync("anvil_setCode", address, (await AskAsync("eth_getCode", model, "latest")).GetString()!);
         foreach (var slot in (string[])["0x0", "0x1", "0x2"])
         {
-            // Its name, version and symbol.
+            // Copy the storage slots that hold the name, version and symbol.
             await AskAsync("anvil_setStorageAt", address, slot, (await AskAsync("eth_getStorageAt", model, slot, "latest")).GetString()!);
         }
 
         Options = Options with { Token = Options.Token with { Address = Convert.FromHexString(address.AsSpan(2)), Name = name } };
     }
 
-    /// <summary>Token units of an account.</summary>
+    /// <summary>Returns an account's token balance in base units.</summary>
     public Task<BigInteger> TokensOfAsync(ReadOnlyMemory<byte> address) => Reader.TokenBalanceAsync(address, default);
 
     /// <summary>
-    /// Signs and sends a transaction and waits until it was executed; nothing may be in flight from the same wallet. What
-    /// the contract refuses is an <see cref="EvmRpcException"/> with its reason, from the estimate.
+    /// Signs and sends a transaction and waits for its receipt. The wallet must have no other transaction in flight. If the contract reverts, gas estimation
+    /// throws an <see cref="EvmRpcException"/> with the revert reason.
     /// </summary>
     public async Task<EvmReceipt> SendAsync(IWallet from, ReadOnlyMemory<byte> to, byte[] data)
     {
@@ -185,10 +185,10 @@ internal sealed class LocalChain : IAsyncDisposable
             }
         }
 
-        throw new TimeoutException("The transaction was not executed.");
+        throw new TimeoutException("Timed out waiting for the transaction receipt.");
     }
 
-    /// <summary>Moves the chain's clock on and mines a block.</summary>
+    /// <summary>Advances the chain's clock and mines a block.</summary>
     public async Task AdvanceAsync(TimeSpan by)
     {
         await AskAsync("evm_increaseTime", (long)by.TotalSeconds);
@@ -198,10 +198,10 @@ internal sealed class LocalChain : IAsyncDisposable
     /// <summary>Mines blocks.</summary>
     public Task MineAsync(int blocks = 1) => AskAsync("anvil_mine", "0x" + blocks.ToString("x", CultureInfo.InvariantCulture));
 
-    /// <summary>The chain's clock, in Unix seconds.</summary>
+    /// <summary>Returns the timestamp of the latest block, in Unix seconds.</summary>
     public async Task<ulong> NowAsync() => RpcValue.ReadUInt64((await AskAsync("eth_getBlockByNumber", "latest", false)).GetProperty("timestamp"));
 
-    /// <summary>Asks anvil anything.</summary>
+    /// <summary>Calls any JSON-RPC method on anvil.</summary>
     public Task<JsonElement> AskAsync(string method, params object[] arguments) => _rpc.AskAsync(method, default, arguments);
 
     private async Task DeployAsync()
@@ -237,14 +237,14 @@ internal sealed class LocalChain : IAsyncDisposable
             }
         }
 
-        throw new InvalidOperationException("anvil ended before it listened.");
+        throw new InvalidOperationException("anvil exited before it started listening.");
     }
 
-    // npm has a package for each platform; a lock file that holds one of them can be installed on that platform only.
+    // npm has one anvil package per platform. A lock file that lists one of them can be installed only on that platform.
     private static string AnvilPath() => Path.Combine(NpmFolder.PathOf("anvil"), "node_modules", "@foundry-rs", "anvil-linux-amd64", "bin", "anvil");
 }
 
-/// <summary>Local chains that a class's tests share, one per chain id; accounts keep the tests apart.</summary>
+/// <summary>Local chains shared by the tests of a class, one per chain id. Tests are isolated by using separate accounts.</summary>
 public sealed class AnvilPartner : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<ulong, Lazy<Task<LocalChain>>> _chains = new();
@@ -259,6 +259,6 @@ public sealed class AnvilPartner : IAsyncLifetime
         }
     }
 
-    /// <summary>The chain with this id; skips the test where anvil cannot be had.</summary>
+    /// <summary>Returns the chain with the given id, or skips the test if anvil is unavailable.</summary>
     internal Task<LocalChain> ChainAsync(ulong chainId) => _chains.GetOrAdd(chainId, id => new(() => LocalChain.StartAsync(id))).Value;
 }

@@ -7,7 +7,7 @@ using Hyperspace.Tests.Tasks;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>A peer with a tool, for the MCP clients of others.</summary>
+/// <summary>A peer that offers one tool to third-party MCP clients.</summary>
 public sealed class McpClientsPartner : IAsyncLifetime
 {
     public const string Folder = "mcp-clients";
@@ -51,7 +51,7 @@ public sealed class McpClientsPartner : IAsyncLifetime
         }
     }
 
-    /// <summary>Runs a script or program of the folder with node; gives what it printed.</summary>
+    /// <summary>Runs a script from the client folder with node, and returns its exit code and output.</summary>
     internal async Task<(int ExitCode, string Output)> NodeAsync(string script, params string[] arguments)
     {
         Skip.If(WhyNot is not null, WhyNot);
@@ -78,7 +78,7 @@ public sealed class McpClientsPartner : IAsyncLifetime
     }
 }
 
-/// <summary>Unmodified MCP clients of both generations go through the whole cycle: find, call, report, recall.</summary>
+/// <summary>Runs unmodified MCP clients of both protocol generations through the full cycle: find, call, report and recall.</summary>
 public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClientsPartner>
 {
     private static readonly string Program = typeof(PeerProcess).Assembly.Location;
@@ -131,7 +131,7 @@ public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClien
         Assert.True(exitCode == 0, output);
         Assert.Contains("find_tools", output, StringComparison.Ordinal);
 
-        // Nothing was called in that process: the lessons are kept all the same.
+        // The lessons are stored even though this process called no other tool.
         (exitCode, output) = await partner.NodeAsync(
             Inspector,
             [.. server, "--method", "tools/call", "--tool-name", "report_outcome", "--tool-arg", "task_type=inspecting", "score=1", "lessons=[\"Look twice.\"]"]

@@ -11,7 +11,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Installs the real MCP servers (folder <c>Interop/js/mcp</c>) once per checkout; without node the tests are skipped.</summary>
+/// <summary>Installs the real MCP servers in <c>Interop/js/mcp</c> once per checkout. Tests are skipped if node is missing.</summary>
 public sealed class McpPartner : IAsyncLifetime
 {
     private string? _missing;
@@ -22,7 +22,7 @@ public sealed class McpPartner : IAsyncLifetime
 
     public Task DisposeAsync() => Task.CompletedTask;
 
-    /// <summary>A spec that runs a script of the folder with node.</summary>
+    /// <summary>Returns a server spec that runs a script from the folder with node.</summary>
     internal McpServerSpec Node(string script, params string[] arguments)
     {
         Skip.If(_missing is not null, _missing);
@@ -33,7 +33,7 @@ public sealed class McpPartner : IAsyncLifetime
 
     internal McpServerSpec Filesystem(string folder) => Node("node_modules/@modelcontextprotocol/server-filesystem/dist/index.js", folder);
 
-    /// <summary>A server by the Rust SDK, which has binaries for one platform.</summary>
+    /// <summary>Returns the spec of a server built on the Rust SDK. Its binary is installed for only one platform.</summary>
     internal McpServerSpec Cortex()
     {
         Skip.If(_missing is not null, _missing);
@@ -42,7 +42,7 @@ public sealed class McpPartner : IAsyncLifetime
         return new McpServerSpec($"stdio://{binary}", [], new Dictionary<string, string> { ["HOME"] = Path.GetTempPath() });
     }
 
-    /// <summary>server-everything over HTTP on a free port, started and listening; also over "sse", HTTP's transport of 2024.</summary>
+    /// <summary>Starts server-everything over HTTP and waits until it is listening. The transport can also be "sse", the HTTP transport of 2024.</summary>
     internal Task<HttpServer> StartHttpAsync(int? port = null, string transport = "streamableHttp") =>
         HttpServer.StartAsync(
             Node("node_modules/@modelcontextprotocol/server-everything/dist/index.js", transport),
@@ -50,11 +50,11 @@ public sealed class McpPartner : IAsyncLifetime
             transport == "sse" ? "sse" : "mcp"
         );
 
-    /// <summary>modern-server.mjs over HTTP.</summary>
+    /// <summary>Starts modern-server.mjs over HTTP.</summary>
     internal Task<HttpServer> StartModernAsync(string legacy, string? token = null) =>
         HttpServer.StartAsync(Node("modern-server.mjs", "http", legacy), FreePort(), "mcp", token);
 
-    /// <summary>odd-server.mjs over HTTP.</summary>
+    /// <summary>Starts odd-server.mjs over HTTP.</summary>
     internal Task<HttpServer> StartOddAsync(params (string Name, string Value)[] settings) =>
         HttpServer.StartAsync(Node("odd-server.mjs") with { Env = settings.ToDictionary(s => s.Name, s => s.Value) }, FreePort(), "mcp");
 
@@ -65,7 +65,7 @@ public sealed class McpPartner : IAsyncLifetime
         return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
-    /// <summary>The server's process; ended by its own id.</summary>
+    /// <summary>An HTTP server process that is killed on disposal.</summary>
     internal sealed class HttpServer(Process process, int port, string path) : IAsyncDisposable
     {
         public int Port => port;
@@ -112,7 +112,7 @@ public sealed class McpPartner : IAsyncLifetime
     }
 }
 
-/// <summary>The bridge as the registry uses it: registered servers, their tools, and calls of them.</summary>
+/// <summary>Drives the MCP bridge as the tool registry does: registers servers, tracks their tools and calls them.</summary>
 internal sealed class McpBridge : IAsyncDisposable
 {
     private readonly McpRunner _runner;
@@ -127,7 +127,7 @@ internal sealed class McpBridge : IAsyncDisposable
 
     public ToolRegistryState State { get; private set; } = ToolRegistryState.Empty;
 
-    /// <summary>Whether servers are registered as ones that may run several times.</summary>
+    /// <summary>Whether servers are registered as stateless, which allows several instances to run.</summary>
     public bool IsStateless { get; init; }
 
     public async Task<IReadOnlyList<string>> RegisterAsync(McpServerSpec spec, params string[] wanted)

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>How servers of all revisions of MCP are first spoken to, and what is said while they start.</summary>
+/// <summary>Tests the handshake with servers of every MCP revision, and the status that is reported while a server starts.</summary>
 public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(30);
@@ -21,7 +21,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
         Assert.Contains("14:00", run.Content, StringComparison.Ordinal);
     }
 
-    // The client library waits 5 s for the answer to server/discover.
+    // The client library waits 5 s for the response to server/discover.
     [ThoroughTheory]
     [InlineData(0)]
     [InlineData(6000)]
@@ -166,7 +166,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
         string count;
         while ((count = (await bridge.CallAsync("modern.cancelled")).Content) == "0")
         {
-            Assert.True(Stopwatch.GetElapsedTime(started) < Long, "The server was not told.");
+            Assert.True(Stopwatch.GetElapsedTime(started) < Long, "The server did not receive the cancellation.");
         }
 
         Assert.Equal("1", count);

@@ -4,7 +4,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Discovery over multicast DNS with js-libp2p, both version lines and both directions.</summary>
+/// <summary>Tests multicast DNS discovery against js-libp2p 2 and 3 in both directions.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class MdnsInteropTests(JsPartner js)
 {
@@ -17,10 +17,10 @@ public class MdnsInteropTests(JsPartner js)
         await using var us = await TestSwitch.StartAsync();
         await using var peer = await js.StartAsync(line, new { mdns = new { port = options.Port, interval = 1000 } });
 
-        // js multicasts over the interface of its own choice, so ours listens on all.
+        // js-libp2p chooses its own multicast interface, so listen on all interfaces.
         await using var discovery = MdnsDiscovery.Start(us.Switch, options with { Interfaces = [] });
 
-        // js dials nobody whom it finds.
+        // js-libp2p does not dial the peers that it discovers.
         await Eventually.TrueAsync(() => us.Switch.ConnectedPeers.Contains(peer.PeerId));
         await Eventually.TrueAsync(async () => JsPeer.Strings(await peer.CallAsync("discovered"), "peers").Contains(us.PeerId.ToString()));
     }

@@ -5,7 +5,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary><c>web-research</c> against a real MediaWiki, where one is installed as Debian does it (packages mediawiki, php-cli, php-sqlite3).</summary>
+/// <summary>Tests <c>web-research</c> against a real MediaWiki. Requires the Debian packages mediawiki, php-cli and php-sqlite3.</summary>
 public sealed class MediaWikiTests : IDisposable
 {
     private const string Program = "/usr/share/mediawiki";
@@ -16,7 +16,7 @@ public sealed class MediaWikiTests : IDisposable
     [SkippableFact]
     public async Task A_wiki_is_searched_read_and_cited()
     {
-        Skip.IfNot(Directory.Exists(Program), $"There is no MediaWiki in {Program}.");
+        Skip.IfNot(Directory.Exists(Program), $"MediaWiki is not installed in {Program}.");
         var url = $"http://127.0.0.1:{PaidPair.FreePort()}";
         var data = _directory.FullName;
         string[] options = ["--dbtype", "sqlite", "--dbpath", data, "--confpath", data, "--server", url, "--scriptpath", "", "--pass", "of-a-test-only"];
@@ -40,7 +40,7 @@ public sealed class MediaWikiTests : IDisposable
             var run = await Eventually.SeenAsync(() => AskAsync(tool, "highest voucher"), run => run.Ok);
             Assert.Contains("the payee settles with the highest one that it holds. [1]", run.Content, StringComparison.Ordinal);
             Assert.EndsWith($"Sources:\n[1] Voucher: {url}/index.php/Voucher", run.Content, StringComparison.Ordinal);
-            Assert.Contains("Nothing was found", (await AskAsync(tool, "zebra")).Content, StringComparison.Ordinal);
+            Assert.Contains("No results were found", (await AskAsync(tool, "zebra")).Content, StringComparison.Ordinal);
         }
         finally
         {

@@ -4,7 +4,7 @@ using Hyperspace.Tests.Host.Net;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary><c>hyperspace net</c> as a process beside js-libp2p, both version lines: what a stranger who only has the program can see.</summary>
+/// <summary>Black-box tests of the <c>hyperspace net</c> process against js-libp2p 2 and 3.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class NetInteropTests(JsPartner js)
 {
@@ -62,7 +62,7 @@ public class NetInteropTests(JsPartner js)
         var message = await us.Events.ReadAsync();
         Assert.Equal(("from js", $"{peer.PeerId}"), (message.GetProperty("data").GetString(), message.GetProperty("from").GetString()));
 
-        // Measured in the same way on both sides.
+        // Both implementations take the measurement in the same way.
         foreach (var (from, to) in ((JsonLinesPeer, JsonLinesPeer)[])[(us, peer.Lines), (peer.Lines, us)])
         {
             await to.CallAsync("subscribe", new { topic = "load", quiet = true });

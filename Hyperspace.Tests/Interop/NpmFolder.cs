@@ -7,8 +7,7 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// A folder under <c>Interop/js</c>, with the packages of a partner that runs on node; installed once per checkout and again when its lock
-/// file changes.
+/// Manages the npm package folders under <c>Interop/js</c>. Each folder is installed once per checkout, and again when its lock file changes.
 /// </summary>
 internal static class NpmFolder
 {
@@ -17,17 +16,17 @@ internal static class NpmFolder
     private static readonly Lazy<Task<bool>> Node = new(async () => await RunAsync(Environment.CurrentDirectory, "node", "--version") is (0, _));
     private static readonly ConcurrentDictionary<string, Lazy<Task<string?>>> Installed = new();
 
-    /// <summary>Where the folder lies in the source tree.</summary>
+    /// <summary>Returns the folder's path in the source tree.</summary>
     public static string PathOf(string name) =>
         Path.Combine(typeof(NpmFolder).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(a => a.Key == "InteropJsFolder").Value!, name);
 
     /// <summary>
-    /// Installs the folder's packages by its lock file, unless they are there; returns why that cannot be done here, or null when
-    /// they are installed. Tried once in a test run, whatever comes of it, and not at all without node.
+    /// Installs the folder's packages from its lock file if needed. Returns null on success, or the reason why the packages cannot be installed. Installation
+    /// is attempted at most once per test run, and never without node.
     /// </summary>
     public static Task<string?> InstallAsync(string name) => Installed.GetOrAdd(name, static name => new(() => InstallOnceAsync(name))).Value;
 
-    /// <summary>Runs a script of the folder with node, and gives the JSON that it prints.</summary>
+    /// <summary>Runs a script from the folder with node and returns the JSON that it prints.</summary>
     public static async Task<JsonNode> SayAsync(string name, string script, params string[] arguments)
     {
         var start = new ProcessStartInfo("node", [Path.Combine(PathOf(name), script), .. arguments])
@@ -57,7 +56,7 @@ internal static class NpmFolder
     {
         if (!await Node.Value)
         {
-            return "node cannot be started: install Node.js 20 or newer to run the interop tests.";
+            return "Cannot start node. Install Node.js 20 or later to run the interop tests.";
         }
 
         var folder = PathOf(name);
@@ -109,7 +108,7 @@ internal static class NpmFolder
             catch (OperationCanceledException)
             {
                 process.Kill(entireProcessTree: true);
-                return (-1, $"{command} took longer than {InstallTimeout.TotalMinutes} minutes.");
+                return (-1, $"{command} timed out after {InstallTimeout.TotalMinutes} minutes.");
             }
         }
     }

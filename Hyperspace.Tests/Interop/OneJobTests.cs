@@ -7,7 +7,7 @@ using Hyperspace.Tests.Tasks;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>A job is one task, whichever protocol its client speaks: MCP with its Tasks extension, A2A or the Agent Protocol.</summary>
+/// <summary>Verifies that MCP with the Tasks extension, A2A and the Agent Protocol all operate on the same underlying task.</summary>
 public sealed class OneJobTests : IAsyncLifetime
 {
     private const string Revision = "2026-07-28";
@@ -65,7 +65,7 @@ public sealed class OneJobTests : IAsyncLifetime
         var waited = (await CallAsync("delegate", Job("hello"), takesTasks: false))["result"]!;
         Assert.Equal(("complete", "HELLO"), (waited["resultType"]!.GetValue<string>(), waited["content"]![0]!["text"]!.GetValue<string>()));
 
-        // What the agent could not do is its answer, and what the peer refuses is no task.
+        // An agent failure is returned as the task's result. A request that the peer rejects creates no task.
         id = await DelegateAsync("fail");
         ended = await Eventually.SeenAsync(async () => (await McpAsync("tasks/get", id))["result"]!, task => task["status"]!.ToString() != "working");
         Assert.Equal(("completed", true), (ended["status"]!.GetValue<string>(), ended["result"]!["isError"]!.GetValue<bool>()));

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Unmodified clients of others that pay over HTTP: mppx, @x402/fetch and x402-fetch, on node.</summary>
+/// <summary>Runs unmodified third-party HTTP payment clients on node: mppx, @x402/fetch and x402-fetch.</summary>
 public sealed class PayClients : IAsyncLifetime
 {
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(60);
@@ -21,16 +21,16 @@ public sealed class PayClients : IAsyncLifetime
 
     public Task DisposeAsync() => Task.CompletedTask;
 
-    /// <summary>Runs a script on one job, and gives its answer; skips the test when there is no node to run it with.</summary>
+    /// <summary>Runs a script with one job as its input and returns its JSON output. Skips the test if node is missing.</summary>
     public async Task<JsonElement> RunAsync(string script, object job) =>
         JsonSerializer.Deserialize<JsonElement>(
             await RunAsync("pay-clients", script, [script], JsonSerializer.Serialize(job), ImmutableDictionary<string, string>.Empty)
         );
 
-    /// <summary>Runs code as a file of its own would, with these variables in its environment; what it prints.</summary>
-    /// <param name="folder"><c>pay-clients</c>, or <c>pay-clients-1</c> for x402's version 1.</param>
-    /// <param name="code">An ECMAScript module.</param>
-    /// <param name="variables">The environment.</param>
+    /// <summary>Runs code as a standalone module with the given environment variables, and returns its output.</summary>
+    /// <param name="folder">The package folder: <c>pay-clients</c>, or <c>pay-clients-1</c> for x402 version 1.</param>
+    /// <param name="code">The source of an ECMAScript module.</param>
+    /// <param name="variables">The environment variables to set.</param>
     public Task<string> RunCodeAsync(string folder, string code, IReadOnlyDictionary<string, string> variables) =>
         RunAsync(folder, "The code", ["--input-type=module", "-"], code, variables);
 
@@ -69,7 +69,7 @@ public sealed class PayClients : IAsyncLifetime
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{script} gave no answer within {AnswerTimeout.TotalSeconds} seconds.");
+            throw new TimeoutException($"{script} timed out after {AnswerTimeout.TotalSeconds} seconds.");
         }
     }
 }

@@ -15,7 +15,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Unmodified clients of others pay a whole peer over HTTP, and what they paid arrives on chain, to the unit.</summary>
+/// <summary>Tests that unmodified third-party clients can pay a running peer over HTTP and that the exact amount settles on chain.</summary>
 public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClients>, IAsyncLifetime
 {
     private const ulong ChainId = 808080;
@@ -33,7 +33,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>With older versions, or the newest of each.</summary>
+    /// <summary>The payment clients to test. A thorough run includes older versions; a normal run uses only the latest version of each client.</summary>
     public static TheoryData<string> Wires => [.. Thorough.Of<string[]>(["mppx", "mppx-0.11", "x402"], ["mppx", "x402"])];
 
     [ThoroughTheory]
@@ -139,14 +139,14 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
             (receipt.GetProperty("spent").GetString(), receipt.GetProperty("acceptedCumulative").GetString(), receipt.GetProperty("units").GetInt32())
         );
 
-        // The first voucher came with the request; each later token asked for one of its own, and the last POST closed.
+        // The request carried the first voucher. Each later token required one POST with a new voucher, and the last POST closed the channel.
         Assert.Equal(Tokens, answer.GetProperty("posts").GetInt32());
         await Eventually.TrueAsync(async () => await chain.TokensOfAsync(wallet) != 0);
         Assert.Equal(Tokens * PerToken, await chain.TokensOfAsync(wallet));
         Assert.Equal(Funds - (Tokens * PerToken), await chain.TokensOfAsync(payer.Address));
     }
 
-    /// <summary>Each of them buys once, from a wallet of its own.</summary>
+    /// <summary>Runs each client's code for one purchase from a separate wallet, and waits for the payment to settle.</summary>
     private async Task BuyAsync(LocalChain chain, PeerProcess peer, IEnumerable<(string Client, string Code)> clientCode, ulong price)
     {
         var bought = 0UL;

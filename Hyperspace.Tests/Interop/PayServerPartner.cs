@@ -4,7 +4,9 @@ using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>An unmodified server on node that charges (folder <c>Interop/js/pay-servers</c>), on a local chain or by card. Ends with its process id.</summary>
+/// <summary>
+/// An unmodified Node.js server (in <c>Interop/js/pay-servers</c>) that charges on a local chain or by card. Disposal kills the server's process.
+/// </summary>
 internal sealed class PayServerPartner : IAsyncDisposable
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
@@ -17,16 +19,16 @@ internal sealed class PayServerPartner : IAsyncDisposable
         Recipient = recipient;
     }
 
-    /// <summary>What it sells, for 1000 token units or 0.50 USD.</summary>
+    /// <summary>The URL of the paid resource, which costs 1000 token units or 0.50 USD.</summary>
     public Uri Url { get; }
 
-    /// <summary>Who is paid; none by card.</summary>
+    /// <summary>The address that receives payments, or an empty array for card payments.</summary>
     public byte[] Recipient { get; }
 
-    /// <summary>Starts <c>mppx-server.mjs</c> or <c>x402-server.mjs</c>, or skips the test where it cannot be had.</summary>
-    /// <param name="script">Which one.</param>
-    /// <param name="chain">Where it settles.</param>
-    /// <param name="package">The package of mppx.</param>
+    /// <summary>Starts <c>mppx-server.mjs</c> or <c>x402-server.mjs</c>. Skips the test if the server cannot be installed.</summary>
+    /// <param name="script">The file name of the server script.</param>
+    /// <param name="chain">The chain on which the server settles payments.</param>
+    /// <param name="package">The name of the mppx npm package to use.</param>
     public static async Task<PayServerPartner> StartAsync(string script, LocalChain chain, string package = "mppx")
     {
         var key = Keccak256.Hash(System.Text.Encoding.UTF8.GetBytes(script));
@@ -44,8 +46,8 @@ internal sealed class PayServerPartner : IAsyncDisposable
         );
     }
 
-    /// <summary>Starts <c>stripe-server.mjs</c>, which stands in for Stripe's API as well, or skips the test where it cannot be had.</summary>
-    /// <param name="buyerKey">The key of the buyer's account.</param>
+    /// <summary>Starts <c>stripe-server.mjs</c>, which also fakes the Stripe API. Skips the test if the server cannot be installed.</summary>
+    /// <param name="buyerKey">The API key of the buyer's Stripe account.</param>
     public static Task<PayServerPartner> StartStripeAsync(string buyerKey) => StartAsync("stripe-server.mjs", [], buyerKey);
 
     public async ValueTask DisposeAsync()
@@ -73,7 +75,7 @@ internal sealed class PayServerPartner : IAsyncDisposable
         {
             return int.TryParse(await process.StandardOutput.ReadLineAsync(timeout.Token), CultureInfo.InvariantCulture, out var port)
                 ? new PayServerPartner(process, new Uri($"http://127.0.0.1:{port}/paid"), recipient)
-                : throw new InvalidOperationException($"{script} ended before it listened: {await errors}");
+                : throw new InvalidOperationException($"{script} exited before it started listening: {await errors}");
         }
         catch
         {

@@ -18,7 +18,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Our peer pays servers that know nothing of it, on chain, to the unit.</summary>
+/// <summary>Tests that a peer pays unmodified third-party servers the exact amount on chain.</summary>
 public sealed class PayServersTests(AnvilPartner anvil) : IClassFixture<AnvilPartner>
 {
     private const ulong Given = 5_000;
@@ -42,12 +42,12 @@ public sealed class PayServersTests(AnvilPartner anvil) : IClassFixture<AnvilPar
             .Ask<SessionView>(new SessionCommands.Begin(new SessionId("ses"), null, Amount.MicroUsdc(2_500), null), EngineFixture.Timeout);
         var before = (await chain.TokensOfAsync(payer.Wallet.Address), await chain.TokensOfAsync(server.Recipient));
 
-        // Without tokens the payment is refused, and nothing moves.
+        // The wallet has no tokens, so the payment is rejected and no funds move.
         var poor = await FetchAsync("poor");
         Assert.NotEqual(FetchPayment.Paid, (poor as FetchResponse)?.Payment);
         await chain.GiveAsync(payer.Wallet.Address, Given);
 
-        // One is paid; the budget, of which the payment that failed still holds a part, does not reach for another.
+        // The first call is paid. The failed payment still reserves part of the budget, so the rest does not cover a second call.
         var paid = Assert.IsType<FetchResponse>(await FetchAsync("one"));
         Assert.Equal((200, "42", FetchPayment.Paid, wire), (paid.Status, paid.Body, paid.Payment, paid.Receipt!.Wire));
         var receipt = await chain.AskAsync("eth_getTransactionReceipt", paid.Receipt.Reference!);

@@ -8,8 +8,8 @@ using Xunit.Abstractions;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// Buyer or seller dies at each step of a payment over HTTP as by kill -9, once. After it is started again the same call is made
-/// with the same idempotency key, and with nobody's help the session, the seller's ledger and the chain agree on one price.
+/// Kills the buyer or the seller once, as with kill -9, at each step of an HTTP payment. After the restart, the call is retried with the same idempotency key.
+/// The session, the seller's ledger and the chain must then show exactly one payment, without manual intervention.
 /// </summary>
 public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper output) : IClassFixture<PaymentFaultTests.Pair>
 {
@@ -27,7 +27,7 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         var isSeller = ChargeFaults.All.Contains(point);
         var (tokens, books, runs) = (await pair.TokensAsync(), await pair.BooksAsync(), pair.Tool.Served);
 
-        // A payment is settled when it was served long ago where the fault is in settling it, and at once otherwise.
+        // Delay settlement if the fault point is in the settlement step. Otherwise the seller settles immediately.
         if (point is ChargeFaults.Settled or ChargeFaults.Failed or ChargeFaults.Retried)
         {
             await RestartAsync(pair, isSeller, ShopPair.Later);
@@ -45,16 +45,16 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         }
         else
         {
-            // 128 + SIGKILL: it died there, and of nothing else.
+            // Exit code 128 + SIGKILL shows that the injected fault ended the process.
             Assert.Equal(137, await died);
             await RestartAsync(pair, isSeller, ShopPair.AtOnce);
         }
 
         var last = "";
-        await pair.UntilAsync("the same call is answered", async () =>
+        await pair.UntilAsync("the retried call succeeds", async () =>
             (last = await pair.FetchAsync(session, point)).EndsWith(" paid", StringComparison.Ordinal)
         );
-        await pair.UntilAsync("the price is settled on chain and in the seller's ledger, and nothing is set aside", async () =>
+        await pair.UntilAsync("the price is settled on chain and in the seller's ledger, and no budget is reserved", async () =>
             await pair.TokensAsync() != tokens
             && await pair.BooksAsync() is (var earned, 0)
             && earned != books.Earned
@@ -79,8 +79,8 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     }
 
     /// <summary>
-    /// The tool fails, and the seller dies before it has said that this costs nothing. The same call then is told so, pays anew and is served;
-    /// what was signed first stays set aside until it has ended, as only the buyer's own chain could tell that the seller keeps its word.
+    /// The tool fails, and the seller crashes before it reports the refund. The first retry receives that result, and the next retry pays again and succeeds.
+    /// The first authorization stays reserved until it expires, because only the chain can prove to the buyer that the seller did not settle it.
     /// </summary>
     [ThoroughFact]
     public async Task What_was_given_back_stays_so_though_the_seller_dies_before_it_says_it()
@@ -113,9 +113,9 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     }
 
     /// <summary>
-    /// What the call is answered in the end, and how often the tool has run for its one price. A seller that is killed while a tool
-    /// runs cannot know how far it came: it runs it again, as the payer is better off with two runs than with none. What was
-    /// journalled as served never runs again: its result was journalled with it.
+    /// Returns the expected final response and the number of tool runs for the single payment. A seller that is killed while a tool runs cannot determine how
+    /// far the tool got, so it runs the tool again: two runs are better for the payer than none. A call that was journaled as served never runs again, because
+    /// its result was journaled with it.
     /// </summary>
     private static (string Answer, int Runs) Expected(string point) =>
         point switch
@@ -125,8 +125,8 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         };
 
     /// <summary>
-    /// The buyer spends elsewhere what it signed for, so that the chain refuses the payment; funded again, it is served again once
-    /// it has asked for something, which has the seller settle what is owed first.
+    /// Makes settlement fail on chain by moving the buyer's tokens away, then funds the buyer again. The buyer's next request makes the seller settle the
+    /// outstanding debt before it serves the buyer again.
     /// </summary>
     private static async Task FailToSettleAsync(ShopPair pair, string point, Task<int> died)
     {
@@ -141,8 +141,8 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         }
         else
         {
-            await pair.UntilAsync("the seller is told by the chain", async () =>
-                (await File.ReadAllTextAsync(pair.Seller.LogFile)).Contains("so it is owed", StringComparison.Ordinal)
+            await pair.UntilAsync("the seller logs the failed settlement", async () =>
+                (await File.ReadAllTextAsync(pair.Seller.LogFile)).Contains("the amount is now owed", StringComparison.Ordinal)
             );
             await pair.GiveTokensAsync(taken);
             await pair.FetchAsync(another, "after-" + point);
@@ -165,7 +165,10 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
         }
     }
 
-    /// <summary>The pair lives on: who survives a test is in the next one. Started by the first test, which is skipped where there can be no chain.</summary>
+    /// <summary>
+    /// Shares one buyer and seller between tests, so a process that survives one test is reused in the next. The first test starts both, and is skipped if no
+    /// local chain is available.
+    /// </summary>
     public sealed class Pair : IAsyncLifetime
     {
         private readonly Lazy<Task<ShopPair>> _value = new(ShopPair.StartAsync);

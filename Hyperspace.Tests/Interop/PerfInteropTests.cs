@@ -3,7 +3,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The perf protocol with js-libp2p, both version lines, each as client and as server. Whoever is the client counts what it got.</summary>
+/// <summary>Tests the perf protocol against js-libp2p 2 and 3, with each side as client and as server. The client counts the bytes that it receives.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class PerfInteropTests(JsPartner js)
 {

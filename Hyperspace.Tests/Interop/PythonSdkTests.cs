@@ -3,7 +3,7 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Runs the tests of <c>sdk/python</c>; those with real peers start this build's program.</summary>
+/// <summary>Runs the tests in <c>sdk/python</c>. Tests that need real peers start the executable from this build.</summary>
 public class PythonSdkTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
@@ -17,7 +17,7 @@ public class PythonSdkTests
     [InlineData("test_real_peers")]
     public async Task The_python_sdk_passes_its_tests(string module)
     {
-        Skip.IfNot(await HasPythonAsync(), "python3 cannot be started or is older than 3.9: install it to test the Python SDK.");
+        Skip.IfNot(await HasPythonAsync(), "python3 was not found or is older than 3.9. Install Python 3.9 or later to test the Python SDK.");
         var (exitCode, output) = await RunAsync("python3", "-m", "unittest", $"tests.{module}");
         Assert.True(exitCode == 0, output);
         Assert.DoesNotContain("skipped", output, StringComparison.Ordinal);

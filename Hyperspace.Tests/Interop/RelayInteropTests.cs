@@ -6,11 +6,11 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Circuit Relay v2 with js-libp2p's own relay and clients, both version lines: who relays, who waits behind the relay and who dials, mixed.</summary>
+/// <summary>Tests Circuit Relay v2 against js-libp2p 2 and 3, mixing the implementations in the roles of relay, listener and dialer.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class RelayInteropTests(JsPartner js)
 {
-    /// <summary>A js peer that others reach through a relay only, or else the two would find a direct way.</summary>
+    /// <summary>Options for a js-libp2p peer that is reachable only through a relay. With a listen address, the peers would connect directly.</summary>
     private static readonly object Hidden = new { relays = true, listen = Array.Empty<string>() };
 
     [ThoroughTheory]
@@ -135,7 +135,7 @@ public class RelayInteropTests(JsPartner js)
     [InlineData(3)]
     public async Task A_js_relays_time_limit_ends_our_circuit(int line)
     {
-        // js counts its own limit in milliseconds, and tells it as seconds.
+        // js-libp2p enforces this limit in milliseconds but advertises the same number as seconds.
         await using var relay = await js.StartAsync(line, new { relays = true, relayServer = new { defaultDurationLimit = 2000 } });
         await using var target = await RelayPeer.StartAsync();
         await using var dialer = await RelayPeer.StartAsync();
@@ -187,7 +187,7 @@ public class RelayInteropTests(JsPartner js)
         return new Partner(relay.Address, relay);
     }
 
-    /// <summary>A js peer that has a reservation at the relay.</summary>
+    /// <summary>Starts a js-libp2p peer and waits until it has a reservation at the relay.</summary>
     private async Task<JsPeer> ListeningAtAsync(int line, Multiaddr relay)
     {
         var peer = await js.StartAsync(line, new { relays = true, listen = new[] { $"{relay}/p2p-circuit" } });
@@ -215,7 +215,9 @@ public class RelayInteropTests(JsPartner js)
             .GetProperty("limited")
             .GetBoolean();
 
-    /// <summary>How many bytes of an echo came back before it ended; js 3 takes a broken connection for the end of the stream.</summary>
+    /// <summary>
+    /// Returns the number of bytes echoed before the stream ended, or -1 if the echo failed. js-libp2p 3 treats a broken connection as the end of the stream.
+    /// </summary>
     private static async Task<int> EchoedAsync(JsPeer peer, PeerId remote, byte[] data)
     {
         try

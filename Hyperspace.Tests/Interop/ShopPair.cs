@@ -9,17 +9,16 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// A peer that sells a tool over HTTP and one that buys it, as processes of their own on one local chain, with data directories
-/// that outlive them.
+/// A peer that sells a tool over HTTP and a peer that buys it. They run as separate processes on one local chain, and their data directories survive restarts.
 /// </summary>
 internal sealed class ShopPair : IAsyncDisposable
 {
     public const decimal Price = 0.001m;
 
-    /// <summary>Has the seller settle each payment at once.</summary>
+    /// <summary>The arguments that make the seller settle each payment immediately.</summary>
     public static readonly IReadOnlyList<string> AtOnce = ["--pay-settle-at", "0.001"];
 
-    /// <summary>Has the seller settle each payment a few seconds after it was served.</summary>
+    /// <summary>The arguments that make the seller settle each payment a few seconds after the call was served.</summary>
     public static readonly IReadOnlyList<string> Later = ["--pay-settle-after", "3"];
 
     private const ulong ChainId = 808080;
@@ -40,7 +39,7 @@ internal sealed class ShopPair : IAsyncDisposable
 
     private string BuyerData => Path.Combine(_directory.FullName, "buyer");
 
-    /// <summary>Starts both, or skips the test where there can be no chain.</summary>
+    /// <summary>Starts both peers. Skips the test if no local chain is available.</summary>
     public static async Task<ShopPair> StartAsync()
     {
         var pair = new ShopPair(await LocalChain.StartAsync(ChainId), await CountingTool.StartAsync());
@@ -78,7 +77,7 @@ internal sealed class ShopPair : IAsyncDisposable
 
     public async Task StartBuyerAsync() => Buyer = await ChildPeer.StartAsync(new ChildPeerOptions("buyer", BuyerData, IsMortal: true), CancellationToken.None);
 
-    /// <summary>Starts again who does not run: a test that failed may have left it so.</summary>
+    /// <summary>Restarts any peer that is not running, for example after a failed test.</summary>
     public async Task ReviveAsync()
     {
         if (!Seller.IsRunning)
@@ -97,7 +96,7 @@ internal sealed class ShopPair : IAsyncDisposable
     public async Task<string> BeginAsync() =>
         (await Buyer.Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))!["id"]!.GetValue<string>();
 
-    /// <summary>The answer's status, or why there is none.</summary>
+    /// <summary>Calls the seller's tool from the buyer. Returns the HTTP status and payment status, or the error code and message.</summary>
     public async Task<string> FetchAsync(string sessionId, string key)
     {
         try
@@ -123,18 +122,18 @@ internal sealed class ShopPair : IAsyncDisposable
         }
     }
 
-    /// <summary>What a session has spent and set aside.</summary>
+    /// <summary>Returns the amounts that a session has spent and reserved.</summary>
     public async Task<(decimal Spent, decimal Reserved)> BudgetAsync(string sessionId)
     {
         var budget = (await Buyer.Api.CallAsync("state.get", new JsonObject { ["sessionId"] = sessionId }))!["budget"]!;
         return (budget["spent"]!.GetValue<decimal>(), budget["reserved"]!.GetValue<decimal>());
     }
 
-    /// <summary>Token units of both on chain.</summary>
+    /// <summary>Returns the on-chain token balances of the buyer and the seller.</summary>
     public async Task<(BigInteger Buyer, BigInteger Seller)> TokensAsync() =>
         (await _chain.TokensOfAsync(WalletOf(BuyerData).Address), await _chain.TokensOfAsync(WalletOf(SellerData).Address));
 
-    /// <summary>What the seller's ledger says that it has earned, and that is owed to it by those who are not settled with.</summary>
+    /// <summary>Returns the seller's income and the unsettled amount that payers owe, according to the seller's ledger.</summary>
     public async Task<(decimal Earned, decimal Owed)> BooksAsync()
     {
         var accounts = (await Seller.Api.CallAsync("ledger.balances"))!["balances"]!.AsArray();
@@ -143,7 +142,7 @@ internal sealed class ShopPair : IAsyncDisposable
         return (-Sum("income"), Sum("peer:"));
     }
 
-    /// <summary>Moves the buyer's tokens away, so that nothing it signed can be settled.</summary>
+    /// <summary>Transfers all of the buyer's tokens away, so that none of its authorizations can be settled.</summary>
     public async Task<ulong> TakeTokensAsync()
     {
         var (wallet, held) = (WalletOf(BuyerData), (await TokensAsync()).Buyer);

@@ -2,7 +2,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>This peer and js-libp2p dial each other at the same moment, both version lines.</summary>
+/// <summary>Tests simultaneous dials between this implementation and js-libp2p 2 and 3.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class SimultaneousDialInteropTests(JsPartner js)
 {
@@ -35,6 +35,6 @@ public class SimultaneousDialInteropTests(JsPartner js)
             await Eventually.TrueAsync(async () => JsPeer.Strings(await peer.CallAsync("peers"), "peers").Count == 0);
         }
 
-        Skip.If(crossed == 0, "The dials never crossed, so nothing was shown.");
+        Skip.If(crossed == 0, "Inconclusive: the dials never overlapped.");
     }
 }

@@ -14,7 +14,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Our peer pays an mppx server that charges cards by Stripe's client. Nobody here has an account at Stripe: a stand-in speaks for its API.</summary>
+/// <summary>
+/// Tests that a peer pays an mppx server that charges cards through the Stripe client library. The project has no Stripe account, so the Stripe API is faked.
+/// </summary>
 public class StripeServerTests
 {
     private const ulong Price = 500_000;
@@ -28,7 +30,7 @@ public class StripeServerTests
         await using var server = await PayServerPartner.StartStripeAsync(key);
         await using var engine = await StartAsync(server, key, "pm_card_visa");
         var dear = Assert.IsType<Refusal>(await FetchAsync(engine, server, "dear", maxPrice: Price - 1));
-        Assert.Contains("0.5 USDC is asked for", dear.Message, StringComparison.Ordinal);
+        Assert.Contains("The price is 0.5 USDC, which exceeds the maximum", dear.Message, StringComparison.Ordinal);
         Assert.Contains("'EUR'", Assert.IsType<Refusal>(await FetchAsync(engine, server, "euro", "/euro")).Message, StringComparison.Ordinal);
         await CountsAreAsync(server, tokens: 0, charges: 0);
 
@@ -36,7 +38,7 @@ public class StripeServerTests
         Assert.Equal((200, "42", FetchPayment.Paid, "pi_1"), (paid.Status, paid.Body, paid.Payment, paid.Receipt!.Reference));
         await BudgetIsAsync(engine, spent: Price, reserved: 0);
 
-        // The server does not serve a charge twice, and Stripe tells that it was paid.
+        // The server does not serve the same charge twice, and Stripe reports the charge as paid.
         Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(await FetchAsync(engine, server, "lost", "/lost")).Code);
         await BudgetIsAsync(engine, spent: Price, reserved: Price);
         Assert.Equal(ErrorCodes.AlreadyServed, Assert.IsType<Refusal>(await FetchAsync(engine, server, "lost", "/lost")).Code);

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>What a provider runs: an HTTP endpoint that streams <c>token 1</c>, <c>token 2</c>, … as server-sent events.</summary>
+/// <summary>An HTTP tool endpoint that streams <c>token 1</c>, <c>token 2</c>, … as server-sent events.</summary>
 internal sealed class TokenProvider : IAsyncDisposable
 {
     private readonly WebApplication _app;

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// Every TypeScript sample of the announcement runs as it is printed, with the SDK as npm installs it, against real peers. Only what a sample uses
-/// and does not define is written before it, and what a test looks at is said after it.
+/// Runs each TypeScript sample from the announcement verbatim against real peers, using the SDK as npm installs it. A test only prepends definitions that the
+/// sample lacks and appends a statement that prints the values to assert.
 /// </summary>
 [Collection(SdkCollection.Name)]
 public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork network, AnvilPartner anvil) : IClassFixture<AnvilPartner>
@@ -21,7 +21,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     private static readonly string Mcp = Announcement.Sample("// Planned: register MCP server tools", "'read_file']\n})");
     private static readonly string Mpp = Announcement.Sample("// Planned: settle payments via Stripe MPP", "currency: 'USD'\n})");
 
-    // "[...]" is no JavaScript: it stands for an array.
+    // The placeholder "[...]" is not valid JavaScript, so replace it with an array.
     private static readonly string A2A = Announcement
         .Sample("// Planned: announce agent cards", "skills: [...]\n}\n})")
         .Replace("[...]", "[{ id: 'research', name: 'Research' }]", StringComparison.Ordinal);

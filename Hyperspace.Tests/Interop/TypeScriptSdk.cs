@@ -4,7 +4,7 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>The package <c>sdk/typescript</c> as npm gives it to a program: built and packed once, and installed in an empty folder.</summary>
+/// <summary>The <c>sdk/typescript</c> package as a user gets it from npm: built and packed once, then installed in an empty folder.</summary>
 public sealed class TypeScriptSdk : IAsyncLifetime
 {
     private static readonly Lazy<Task<string>> Packed = new(PackAsync);
@@ -12,10 +12,10 @@ public sealed class TypeScriptSdk : IAsyncLifetime
     private readonly DirectoryInfo _program = Directory.CreateTempSubdirectory("hyperspace-sdk-");
     private string? _missing;
 
-    /// <summary>The package's own folder.</summary>
+    /// <summary>The source folder of the package.</summary>
     public static string Source { get; } = Path.GetFullPath(Path.Combine(NpmFolder.PathOf("."), "..", "..", "..", "sdk", "typescript"));
 
-    /// <summary>The program's folder.</summary>
+    /// <summary>The folder of the test program, in which the package is installed.</summary>
     public string Folder => _program.FullName;
 
     public async Task InitializeAsync()
@@ -34,11 +34,12 @@ public sealed class TypeScriptSdk : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    /// <summary>Skips the test where node cannot be had.</summary>
+    /// <summary>Skips the test if Node.js or the npm packages are unavailable.</summary>
     public void MustBeThere() => Skip.If(_missing is not null, _missing);
 
     /// <summary>
-    /// Runs a module against the peer of a data directory, and returns what it says last. A module that throws says <c>{"code":…,"message":…}</c>.
+    /// Runs a module against the peer in a data directory and returns the last output line as JSON. If the module throws, returns
+    /// <c>{"code":…,"message":…}</c>.
     /// </summary>
     internal async Task<JsonNode> RunAsync(string module, string data)
     {
@@ -55,7 +56,7 @@ public sealed class TypeScriptSdk : IAsyncLifetime
         return JsonNode.Parse(output.Trim().Split('\n')[^1])!;
     }
 
-    /// <summary>Compiles TypeScript modules with all strictness, and returns them as JavaScript that node 20 reads.</summary>
+    /// <summary>Compiles TypeScript modules in strict mode and returns JavaScript that runs on Node.js 20.</summary>
     internal async Task<IReadOnlyList<string>> CompileAsync(params string[] modules)
     {
         MustBeThere();
@@ -72,18 +73,18 @@ public sealed class TypeScriptSdk : IAsyncLifetime
         return await Task.WhenAll(names.Select(name => File.ReadAllTextAsync(Path.Combine(Folder, $"{name}.mjs"))));
     }
 
-    /// <summary>What a program printed; fails with all of it unless it ended with 0.</summary>
+    /// <summary>Asserts that a process exited with code 0 and returns its standard output. The failure message includes all output.</summary>
     internal static string Good((int ExitCode, string Output, string Errors) run)
     {
-        Assert.True(run.ExitCode == 0, $"It ended with {run.ExitCode}: {run.Output}{run.Errors}");
+        Assert.True(run.ExitCode == 0, $"The process exited with code {run.ExitCode}: {run.Output}{run.Errors}");
         return run.Output;
     }
 
-    /// <summary>Runs a program to its end.</summary>
-    /// <param name="folder">Where.</param>
-    /// <param name="data">Its HYPERSPACE_DATA.</param>
-    /// <param name="command">The program.</param>
-    /// <param name="arguments">Its arguments.</param>
+    /// <summary>Runs a process and waits for it to exit.</summary>
+    /// <param name="folder">The working directory.</param>
+    /// <param name="data">The value of the HYPERSPACE_DATA environment variable.</param>
+    /// <param name="command">The executable to run.</param>
+    /// <param name="arguments">The command-line arguments.</param>
     internal static async Task<(int ExitCode, string Output, string Errors)> RunAsync(string folder, string? data, string command, params string[] arguments)
     {
         var start = new ProcessStartInfo(command, arguments)
@@ -104,7 +105,7 @@ public sealed class TypeScriptSdk : IAsyncLifetime
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{command} {string.Join(' ', arguments)} did not end: {await output}{await errors}");
+            throw new TimeoutException($"{command} {string.Join(' ', arguments)} timed out: {await output}{await errors}");
         }
 
         return (process.ExitCode, await output, await errors);

@@ -4,7 +4,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>What the TypeScript SDK does beyond the announcement's samples, against real peers; its own tests have the peers that fail.</summary>
+/// <summary>Tests TypeScript SDK features that the announcement's samples do not cover, against real peers. The SDK's own tests cover failing peers.</summary>
 [Collection(SdkCollection.Name)]
 public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork network)
 {
@@ -56,7 +56,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
         var budget = await Eventually.SeenAsync(
             async () => (await network.Agent.Api.CallAsync("state.get", new JsonObject { ["sessionId"] = said[4]!.DeepClone() }))!["budget"]!,
             now => now["reserved"]!.GetValue<decimal>() == 0,
-            what: "the stream that nobody reads has ended"
+            what: "the abandoned stream has ended"
         );
         Assert.InRange(budget["spent"]!.GetValue<decimal>(), 0.000004m, 0.2m);
     }

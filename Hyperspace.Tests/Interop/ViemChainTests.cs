@@ -7,7 +7,7 @@ using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Call data, transactions and addresses are what viem makes of the same values and the contracts' ABI.</summary>
+/// <summary>Tests that call data, transactions and addresses match viem's output for the same values and contract ABI.</summary>
 public sealed class ViemChainTests(ViemPartner viem) : IClassFixture<ViemPartner>
 {
     private static readonly byte[] Payee = [.. Enumerable.Range(1, 20).Select(i => (byte)i)];

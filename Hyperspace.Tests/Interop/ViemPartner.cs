@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>viem on node: a second implementation of keccak256, secp256k1 and EIP-712 that signs and verifies with ours.</summary>
+/// <summary>Runs viem on Node.js as an independent implementation of keccak256, secp256k1 and EIP-712 for cross-checking signatures.</summary>
 public sealed class ViemPartner : IAsyncLifetime
 {
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(30);
@@ -13,7 +13,7 @@ public sealed class ViemPartner : IAsyncLifetime
 
     public Task DisposeAsync() => Task.CompletedTask;
 
-    /// <summary>Runs <c>partner.mjs</c> on one request, or skips the test when there is no node to run it with.</summary>
+    /// <summary>Runs <c>partner.mjs</c> with one request and returns the response. Skips the test if Node.js is unavailable.</summary>
     public async Task<JsonElement> AskAsync(object request)
     {
         Skip.If(_missing is not null, _missing);
@@ -36,12 +36,12 @@ public sealed class ViemPartner : IAsyncLifetime
             await process.WaitForExitAsync(timeout.Token);
             return process.ExitCode == 0
                 ? JsonSerializer.Deserialize<JsonElement>(answer)
-                : throw new InvalidOperationException("viem's partner failed: " + await error);
+                : throw new InvalidOperationException("The viem script failed: " + await error);
         }
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"viem's partner gave no answer within {AnswerTimeout.TotalSeconds} seconds.");
+            throw new TimeoutException($"The viem script did not respond within {AnswerTimeout.TotalSeconds} seconds.");
         }
     }
 }

@@ -8,7 +8,9 @@ using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>What we sign, viem verifies, byte for byte; what viem signs, we verify; docs/protocol.md suffices to check an envelope.</summary>
+/// <summary>
+/// Tests that viem and this implementation produce identical signatures and verify each other's, and that docs/protocol.md is sufficient to verify an envelope.
+/// </summary>
 public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
 {
     [SkippableTheory]

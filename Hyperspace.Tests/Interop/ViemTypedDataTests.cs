@@ -5,7 +5,9 @@ using Hyperspace.Tests.CommandLine;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Struct types that refer to themselves and to each other: viem signs finite data of them, and so do we. (ethers refuses the types.)</summary>
+/// <summary>
+/// Tests recursive and mutually recursive EIP-712 struct types. Both viem and this implementation sign finite values of these types; ethers rejects the types.
+/// </summary>
 public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPartner>, IDisposable
 {
     private const int Rows = 200;
@@ -64,7 +66,7 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
     private static string Deep(int levels) =>
         string.Concat(Enumerable.Repeat("""{"v":"x","kids":[""", levels)) + string.Concat(Enumerable.Repeat("]}", levels));
 
-    /// <summary>Random struct types that refer to each other, and random finite data of the first.</summary>
+    /// <summary>Generates random struct types that refer to each other, and a random finite value of the first type.</summary>
     private sealed class Family
     {
         private static readonly string[] Names = ["A", "B", "C"];
@@ -85,7 +87,7 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
                 Struct("A", 4).ToJsonString()
             );
 
-        // A member that is no array leads to a later type only: else no data would be finite.
+        // A non-array member may refer only to a later type. Otherwise no finite value would exist.
         private string TypeIn(string owner) =>
             _random.Next(5) switch
             {

@@ -5,7 +5,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>WebSocket against js-libp2p's, both version lines and both directions.</summary>
+/// <summary>Tests the WebSocket transport against js-libp2p 2 and 3, dialing in both directions.</summary>
 [Collection(JsPartnerCollection.Name)]
 public class WebSocketInteropTests(JsPartner js)
 {

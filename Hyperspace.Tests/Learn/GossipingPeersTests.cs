@@ -32,7 +32,7 @@ public class GossipingPeersTests(ITestOutputHelper output)
 
         output.WriteLine($"together {together}, alone {alone}, fresh {fresh}");
         Assert.True(together >= 1.25 * alone, $"{together} together, {alone} alone");
-        Assert.True(fresh >= 1.25 * alone, $"{fresh} of a fresh peer, {alone} alone");
+        Assert.True(fresh >= 1.25 * alone, $"Accuracy is {fresh} for a new peer and {alone} for an isolated peer.");
     }
 
     private static Task RunAsync(LearnNetwork network, CancellationToken cancellationToken) =>
@@ -46,7 +46,7 @@ public class GossipingPeersTests(ITestOutputHelper output)
             cancellationToken
         );
 
-    /// <summary>Tools that say nothing of themselves, and queries of which each has three of its tool's six words.</summary>
+    /// <summary>Creates tools with uninformative descriptions, and queries that each contain three of their tool's six words.</summary>
     private static ToolQueries Data()
     {
         var tools = Enumerable.Range(0, Tools).ToDictionary(t => $"tool{t}", _ => "Does something.");

@@ -3,7 +3,9 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Learn;
 
-/// <summary>A small world of the benchmark's liars: what they tell, what harm it does where all are trusted, and what under the rules of trust.</summary>
+/// <summary>
+/// Runs the benchmark's poisoning attacks on a small network. Checks the attackers' reports and their effect with and without the trust rules.
+/// </summary>
 public sealed class LiesTests(ITestOutputHelper output) : IDisposable
 {
     private const int Seed = 3;
@@ -71,7 +73,9 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
         return network.Evaluate(200, 2);
     }
 
-    /// <summary>Tools that say one word of their own; queries have two of their tool's eight words and two that all have.</summary>
+    /// <summary>
+    /// Creates tools that are each described by one unique word. Each query has two of its tool's eight words and two words common to all tools.
+    /// </summary>
     private static ToolQueries Data()
     {
         var random = new Random(7);

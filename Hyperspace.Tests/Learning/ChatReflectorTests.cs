@@ -8,7 +8,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>Models over the real wires, from a server on loopback.</summary>
+/// <summary>Tests the reflector over the OpenAI and Ollama HTTP APIs, using a loopback stub server.</summary>
 public class ChatReflectorTests
 {
     private const string Key = "model-key-of-the-test";
@@ -82,21 +82,21 @@ public class ChatReflectorTests
         await reflector.ReflectAsync(Finished(0.0), CancellationToken.None);
         Assert.Equal(2, stub.Requests.Count);
 
-        // A later round that fails costs nothing of what was said before.
+        // // If a later round fails, the result of the earlier round is retained.
         stub.Requests.Clear();
         stub.Says = n => n == 0 ? Good : "I cannot answer that.";
         Assert.Equal("Ask for one page at a time.", Assert.Single((await reflector.ReflectAsync(Finished(0.0), CancellationToken.None)).Insights).Text);
     }
 
     [Theory]
-    [InlineData("", "no JSON")]
-    [InlineData("Sure! Here is the reflection.", "no JSON")]
-    [InlineData("[]", "not an object")]
-    [InlineData("""{"tags":{},"insights":[]}""", "not an object")]
-    [InlineData("""{"tags":[{"bullet":"b9","tag":"helpful"}],"insights":[]}""", "not used")]
-    [InlineData("""{"tags":[{"bullet":"b1","tag":"great"}],"insights":[]}""", "not used")]
-    [InlineData("""{"tags":[],"insights":["Do better."]}""", "without a section")]
-    [InlineData("""{"tags":[[[[[[[[[[]]]]]]]]]],"insights":[]}""", "no JSON")]
+    [InlineData("", "not valid JSON")]
+    [InlineData("Sure! Here is the reflection.", "not valid JSON")]
+    [InlineData("[]", "not a JSON object")]
+    [InlineData("""{"tags":{},"insights":[]}""", "not a JSON object")]
+    [InlineData("""{"tags":[{"bullet":"b9","tag":"helpful"}],"insights":[]}""", "unknown bullet")]
+    [InlineData("""{"tags":[{"bullet":"b1","tag":"great"}],"insights":[]}""", "a tag other than helpful, harmful or neutral")]
+    [InlineData("""{"tags":[],"insights":["Do better."]}""", "lacks 'section' or 'text'")]
+    [InlineData("""{"tags":[[[[[[[[[[]]]]]]]]]],"insights":[]}""", "not valid JSON")]
     public void An_answer_of_another_form_is_none(string answer, string reason)
     {
         Assert.Null(ReflectionAnswer.Read(answer, Finished(1.0), out var why));
@@ -145,16 +145,16 @@ public class ChatReflectorTests
             ModelHttp.ReasonOf(await Assert.ThrowsAnyAsync<Exception>(() => reflector.ReflectAsync(Finished(1.0), CancellationToken.None)));
 
         stub.Status = 500;
-        Assert.Equal("it answered with status 500", await ReasonAsync());
+        Assert.Equal("the endpoint returned HTTP status 500", await ReasonAsync());
         stub.Status = 401;
-        Assert.Equal("it answered with status 401", await ReasonAsync());
+        Assert.Equal("the endpoint returned HTTP status 401", await ReasonAsync());
         stub.Status = 200;
         stub.Says = _ => new string('x', 2 << 20);
-        Assert.Equal("its answer is too long", await ReasonAsync());
+        Assert.Equal("the response is too large", await ReasonAsync());
         stub.Says = _ => "no " + Key;
-        Assert.Equal("its answer is no JSON", await ReasonAsync());
+        Assert.Equal("the response is not valid JSON", await ReasonAsync());
         stub.Elsewhere = "http://127.0.0.1:1/";
-        Assert.Matches("^it answered with status 307$", await ReasonAsync());
+        Assert.Matches("^the endpoint returned HTTP status 307$", await ReasonAsync());
         Assert.All(stub.Requests, request => Assert.Equal("Bearer " + Key, request.Authorization));
     }
 
@@ -173,12 +173,12 @@ public class ChatReflectorTests
         }
 
         time.Advance(ChatReflector.RoundTimeout);
-        Assert.Equal("it did not answer in time", ModelHttp.ReasonOf(await Assert.ThrowsAnyAsync<Exception>(() => reflecting)));
+        Assert.Equal("the request timed out", ModelHttp.ReasonOf(await Assert.ThrowsAnyAsync<Exception>(() => reflecting)));
         Assert.Single(stub.Requests);
 
         await stub.DisposeAsync();
         Assert.StartsWith(
-            "it cannot be reached",
+            "the endpoint is unreachable",
             ModelHttp.ReasonOf(await Assert.ThrowsAnyAsync<Exception>(() => reflector.ReflectAsync(Finished(1.0), CancellationToken.None))),
             StringComparison.Ordinal
         );

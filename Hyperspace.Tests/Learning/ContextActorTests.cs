@@ -34,7 +34,7 @@ public class ContextActorTests
         await Until(peer, async () => (await Insight(peer)).Helpful == before.Helpful + 1);
 
         var again = await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = context.ContextId });
-        Assert.Contains("before", again.Message, StringComparison.Ordinal);
+        Assert.Contains("already been credited", again.Message, StringComparison.Ordinal);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = "ctx_unknown" })).Code);
     }
 
@@ -119,7 +119,7 @@ public class ContextActorTests
             shown[i] = (await Context(peer)).Exemplars.Any(run => run.TrajectoryId == newest);
         }
 
-        // Every fourth context comes from the version, which a run after it is not in.
+        // // Every fourth context comes from the stable version, which excludes runs recorded after it.
         Assert.Equal([true, true, true, false], shown);
     }
 
@@ -162,7 +162,7 @@ public class ContextActorTests
         }
     }
 
-    /// <summary>Asks until the mesh's messages, which nobody acknowledges, have been taken in.</summary>
+    /// <summary>Polls until the condition holds. Polling is necessary because gossip messages are not acknowledged.</summary>
     private static async Task Until(LearningPeer peer, Func<Task<bool>> condition)
     {
         using var timeout = new CancellationTokenSource(Engine.EngineFixture.Timeout);

@@ -22,7 +22,7 @@ public class ContextStateTests
 
         state = state.Apply(state.End(Runs.Kept(1, 1.0, "a"), Of("ctx_1"))!);
         Assert.Equal([KeyValuePair.Create(Shown.Id, new ExemplarTally(1, 1))], state.Counters);
-        Assert.Contains("before", state.Check("ctx_1")!.Message, StringComparison.Ordinal);
+        Assert.Contains("already been credited", state.Check("ctx_1")!.Message, StringComparison.Ordinal);
 
         Assert.Null(state.End(Runs.Kept(1, 1.0, "b"), Of("ctx_1")));
     }
@@ -135,7 +135,7 @@ public class ContextStateTests
                 state = Hand(state, $"ctx_{shown++}", Shown.Id);
             }
 
-            // A run that failed, or that ended no context, counts as its kind does; several may be counted together.
+            // // Only exemplars are counted, whether or not they closed a context. Several may be counted in one event.
             var run = Runs.Kept(1, random.Next(4) > 0 ? 1 : 0, "a");
             var before = state.Versions;
             if (random.Next(2) == 0 && state.End(run, Of($"ctx_{shown - 1}")) is { } end)

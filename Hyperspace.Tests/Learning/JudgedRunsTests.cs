@@ -11,7 +11,7 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>Authors are judged by what their runs claim of what this peer did itself.</summary>
+/// <summary>Tests that authors are rated by comparing the outcomes their runs claim with this peer's own outcomes.</summary>
 public class JudgedRunsTests
 {
     private const int Goals = 24;
@@ -47,7 +47,7 @@ public class JudgedRunsTests
         var liar = await View(peer, Liar);
         Assert.Contains(liar.Reasons, reason => reason.Kind == "caught");
 
-        // Who tells of what this peer did after it did has predicted nothing.
+        // // A claim that arrives after this peer's own run does not count as a prediction.
         const int Copycat = 4;
         for (var i = 0; i < Goals; i++)
         {
@@ -61,7 +61,7 @@ public class JudgedRunsTests
         await Eventually.SeenAsync(() => View(peer, Copycat), view => view.Weight == 0.5);
         Assert.Equal((0, 0), For(await View(peer, Copycat)));
 
-        // After a start everything is replayed again, and only what is new is news: a claim that this peer had not tried before.
+        // // A restart replays all runs, but only the claim for a goal that this peer had not attempted before adds to the tally.
         Claim(peer, Goals, Honest);
         await Eventually.TrueAsync(async () =>
             (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, Goal(Goals), 1))).Trajectories[0].Input == Goal(Goals)
@@ -84,7 +84,7 @@ public class JudgedRunsTests
             )
         );
 
-    /// <summary>Another author claims to have tried a goal: the honest one with what comes out, the liar with the opposite.</summary>
+    /// <summary>Delivers another author's run for a goal. By default, the honest author claims the true outcome and the liar claims the opposite.</summary>
     private static void Claim(LearningPeer peer, int i, int author, double? outcome = null) =>
         peer.Deliver(
             Topics.Trajectories(Runs.TaskType),

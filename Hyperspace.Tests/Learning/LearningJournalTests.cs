@@ -10,7 +10,7 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>The bytes of the journal of learning, frozen: a journal that was written once must be readable for ever.</summary>
+/// <summary>Pins the serialized format of the learning journal. Existing journals must always remain readable.</summary>
 public class LearningJournalTests
 {
     private static readonly ByteString Exemplar = ByteString.CopyFrom(Enumerable.Repeat((byte)0xe1, 32).ToArray());
@@ -90,7 +90,7 @@ public class LearningJournalTests
     [MemberData(nameof(Manifests))]
     public void What_was_written_stays_readable(string manifest)
     {
-        Assert.True(Frozen.TryGetValue(manifest, out var frozen), $"{manifest} is written and not frozen; add its bytes here.");
+        Assert.True(Frozen.TryGetValue(manifest, out var frozen), $"No frozen bytes exist for manifest {manifest}. Add them to this test.");
         Assert.Equal(manifest, LearningJournal.Format.ManifestOf(frozen.Record));
         Assert.Equal(frozen.Hex, Convert.ToHexStringLower(LearningJournal.Format.ToBytes(frozen.Record)));
         Assert.Equal(frozen.Record, LearningJournal.Format.FromBytes(manifest, Convert.FromHexString(frozen.Hex)));
@@ -132,7 +132,7 @@ public class LearningJournalTests
         var state = ContextState.From((ContextSnapshot)Frozen["contexts:1"].Record, Runs.TaskType, Runs.Author(1).PeerId.ToString());
         Assert.Equal((7L, 20L, 2, false), (state.Handed, state.Versions.Own, state.Versions.Version, state.Unsigned().Any()));
         Assert.Null(state.Check("ctx_1"));
-        Assert.Contains("before", state.Check("ctx_0")!.Message, StringComparison.Ordinal);
+        Assert.Contains("already been credited", state.Check("ctx_0")!.Message, StringComparison.Ordinal);
         Assert.Equal((new SegmentTally(4, 3), new SegmentTally(12, 11)), (state.Versions.OfStable, state.Versions.OfGrowing));
         Assert.Equal(Frozen["contexts:1"].Record, state.ToSnapshot());
     }

@@ -21,8 +21,8 @@ using PeerRecord = Hyperspace.Libp2p.PeerRecord;
 namespace Hyperspace.Tests.Learning;
 
 /// <summary>
-/// The learning primitive on the real engine. The mesh is observed from outside: what the peer says to the gossip
-/// actor can be read, and messages of other authors can be delivered to whoever subscribed.
+/// A test peer that runs the learning actors on the real engine with a fake gossip actor. Tests can read the commands sent to the gossip actor and deliver
+/// other authors' messages to subscribers.
 /// </summary>
 internal sealed class LearningPeer : IAsyncDisposable
 {
@@ -43,10 +43,10 @@ internal sealed class LearningPeer : IAsyncDisposable
 
     public FakeTimeProvider Time { get; } = new(Runs.Now);
 
-    /// <param name="author">Which of <see cref="Runs"/>' authors the peer is.</param>
-    /// <param name="network">Where it has neighbours; null: it has none.</param>
-    /// <param name="options">How it learns.</param>
-    /// <param name="withReputation">Whether it judges the others, too.</param>
+    /// <param name="author">The index of the <see cref="Runs"/> author whose identity the peer uses.</param>
+    /// <param name="network">The network to join, or null for an isolated peer.</param>
+    /// <param name="options">The learning options, or null for the defaults.</param>
+    /// <param name="withReputation">Whether to also start the reputation actors.</param>
     public static async Task<LearningPeer> StartAsync(int author, LoopbackNetwork? network = null, LearningOptions? options = null, bool withReputation = false)
     {
         var peer = new LearningPeer(author, network ?? new LoopbackNetwork());
@@ -68,10 +68,10 @@ internal sealed class LearningPeer : IAsyncDisposable
         return peer;
     }
 
-    /// <summary>Asks the learning actor.</summary>
+    /// <summary>Sends a request to the learning actor and returns the reply.</summary>
     public Task<T> Ask<T>(object message) => Engine.Get<ActorKeys.Learning>().Ask<T>(message, EngineFixture.Timeout);
 
-    /// <summary>The next thing of that kind that the peer told the gossip actor.</summary>
+    /// <summary>Waits for the next message of the given type that the peer sent to the gossip actor. Skips messages of other types.</summary>
     public async Task<T> Sent<T>()
     {
         using var timeout = new CancellationTokenSource(EngineFixture.Timeout);
@@ -83,10 +83,10 @@ internal sealed class LearningPeer : IAsyncDisposable
             }
         }
 
-        throw new InvalidOperationException("The channel ended.");
+        throw new InvalidOperationException("The gossip command channel was closed.");
     }
 
-    /// <summary>Brings a message of the mesh to the subscriber.</summary>
+    /// <summary>Delivers a gossip message to the topic's subscriber.</summary>
     public void Deliver(string topic, ReadOnlyMemory<byte> data) => _subscribers[topic].Tell(new GossipReceived(topic, "some peer", data.ToArray()));
 
     public ValueTask DisposeAsync() => Engine.DisposeAsync();
@@ -117,7 +117,7 @@ internal sealed class LearningPeer : IAsyncDisposable
     }
 }
 
-/// <summary>Direct calls between peers of one test, without sockets.</summary>
+/// <summary>An in-memory RPC network that connects the peers of one test without sockets.</summary>
 internal sealed class LoopbackNetwork
 {
     private readonly ConcurrentDictionary<PeerId, Node> _nodes = new();
@@ -136,14 +136,14 @@ internal sealed class LoopbackNetwork
 
         public IReadOnlyCollection<PeerId> ConnectedPeers => [.. _connected.Keys];
 
-        /// <summary>Connects both ways, as Identify would report it.</summary>
+        /// <summary>Connects both nodes and notifies their observers as if Identify had completed.</summary>
         public void Connect(Node other)
         {
             Connected(other.LocalPeer);
             other.Connected(self);
         }
 
-        /// <summary>Cuts the connection.</summary>
+        /// <summary>Disconnects both nodes and notifies their observers.</summary>
         public void Disconnect(Node other)
         {
             Disconnected(other.LocalPeer);
@@ -185,7 +185,7 @@ internal sealed class LoopbackNetwork
 
         public Task DisconnectAsync(PeerId peer) => throw new NotSupportedException();
 
-        // Every peer of the network is found without an address.
+        // // Peers on the loopback network do not need addresses.
         public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses) { }
 
         public PeerRecord? Find(PeerId peer) => null;

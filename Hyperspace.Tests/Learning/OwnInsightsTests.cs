@@ -8,7 +8,7 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>A peer that has learnt more than it keeps goes on learning.</summary>
+/// <summary>Tests that a peer continues to learn after it reaches the limit of stored local insights.</summary>
 public class OwnInsightsTests
 {
     private const int Self = 1;
@@ -41,7 +41,7 @@ public class OwnInsightsTests
         state = Credit(state, "A first thought.", BulletEffect.Helpful);
         Assert.Equal(1UL, state.OwnRecord(IdOf("A first thought."))!.Count.Helpful);
 
-        // Thoughts that nobody has followed up make room for each other, not proven advice.
+        // // Unconfirmed insights evict each other and leave proven advice in place.
         state = Enumerable.Range(0, 20).Aggregate(state, (s, i) => Learn(s, $"Thought {i}.", null));
         Assert.NotNull(state.OwnRecord(IdOf("Thought 19.")));
         Assert.Equal(Limit - (Limit / 4), state.Records.Count(record => record.Evidence.Helpful == 2));

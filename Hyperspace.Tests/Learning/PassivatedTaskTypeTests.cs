@@ -12,7 +12,7 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>Peers with room for one task type at a time.</summary>
+/// <summary>Tests peers whose memory budget allows only one active task type at a time.</summary>
 public class PassivatedTaskTypeTests
 {
     private static readonly LearningOptions NoRoom = new() { MemoryBudgetBytes = 1 };
@@ -31,7 +31,7 @@ public class PassivatedTaskTypeTests
 
         for (var round = 0; round < 3; round++)
         {
-            // All at once: whoever is put to sleep with a question in hand answers it first.
+            // // Send the queries concurrently. A task type that is being passivated must first complete its in-flight queries.
             foreach (var taskType in (string[])["a", "b", "c"])
             {
                 var questions = (
@@ -59,7 +59,7 @@ public class PassivatedTaskTypeTests
         await peer.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}") with { ContextId = context.ContextId });
         await PutToSleep(peer, "a", by: "b");
         var again = await peer.Ask<Refusal>(Record("a", 1.0, "yamux", "{}") with { ContextId = context.ContextId });
-        Assert.Contains("credited with an outcome before", again.Message, StringComparison.Ordinal);
+        Assert.Contains("already been credited with an outcome", again.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -144,7 +144,10 @@ public class PassivatedTaskTypeTests
         }
     }
 
-    /// <summary>The first context waits for the neighbours, but on a busy machine not until they were caught up with.</summary>
+    /// <summary>
+    /// Polls until the context is complete. The first context request waits for the sync with neighbors, but on a busy machine it can return before the sync
+    /// finishes.
+    /// </summary>
     private static Task GetsEverything(LearningPeer newcomer) =>
         Eventually.SeenAsync(
             () => newcomer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", "yamux", 0)),

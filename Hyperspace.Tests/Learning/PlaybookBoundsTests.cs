@@ -9,7 +9,7 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>How much of a peer's memory and disk others can fill with a playbook.</summary>
+/// <summary>Tests the limits on the memory and disk space that other peers can consume through a playbook.</summary>
 public class PlaybookBoundsTests
 {
     [Fact]
@@ -78,7 +78,7 @@ public class PlaybookBoundsTests
         var (written, snapshots) = (0L, 0L);
         for (var i = 0; i < 10_000; i++)
         {
-            // The state holds a hundred events' worth; the events renew it.
+            // // The state stays at the size of 100 events, because new events replace old content.
             pace.Wrote(50);
             written += 50;
             if (pace.IsDue(5_000))

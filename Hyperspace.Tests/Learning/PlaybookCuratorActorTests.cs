@@ -14,7 +14,7 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>The curator on a real journal; the test is its parent and sees what it says.</summary>
+/// <summary>Tests the curator against a real journal. A test probe acts as its parent and receives its messages.</summary>
 public class PlaybookCuratorActorTests
 {
     [Fact]
@@ -33,7 +33,7 @@ public class PlaybookCuratorActorTests
         var bullets = (await curator.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType), EngineFixture.Timeout)).Bullets;
         Assert.Equal([("Ask twice.", 5UL), ("Wait for a while.", 2UL)], bullets.Select(bullet => (bullet.Text, bullet.Helpful)).Order());
 
-        // The same run once more says nothing new.
+        // // Reporting the same run again publishes nothing.
         curator.Tell(new PlaybookMessages.RunFinished(run, [IdOf("Ask twice.")]));
         curator.Tell(new PlaybookMessages.RunFinished(Runs.Kept(1, 0.0, "noise"), [IdOf("Ask twice.")]));
         var worse = Published(parent).Bullets[0];

@@ -10,7 +10,9 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>Peers that reflect, prune, are partitioned, hear things late, twice and in any order, and meet again.</summary>
+/// <summary>
+/// Tests playbook convergence among peers that reflect, prune and are temporarily partitioned. Deltas arrive late, duplicated and in any order.
+/// </summary>
 public class PlaybookMergeTests
 {
     private const int Peers = 5;
@@ -52,7 +54,7 @@ public class PlaybookMergeTests
                 pruned.UnionWith(deltas[0].Tombstones.Select(t => t.BulletId));
             }
 
-            // Some of what was said reaches some peer, late and perhaps again; the two halves hear each other rarely.
+            // // Deliver a few published deltas to a random peer, late and possibly duplicated. The two halves are partitioned until step 100.
             var to = random.Next(Peers);
             foreach (var heard in said.OrderBy(_ => random.Next()).Take(random.Next(3)))
             {
@@ -70,10 +72,10 @@ public class PlaybookMergeTests
         var expected = Bytes(peers[0]);
         Assert.All(peers, peer => Assert.Equal(expected, Bytes(peer)));
 
-        // A stale peer tells everything once more, and nothing changes.
+        // // Replaying every delta, as a stale peer would, changes nothing.
         Assert.All(peers, peer => Assert.Same(peer, said.Aggregate(peer, Merge)));
 
-        // As one reader sees it, what was pruned is hidden unless enough new evidence of more than one author speaks for it.
+        // // For a given reader, a pruned bullet stays hidden unless it has enough new helpful evidence from more than one author.
         var reader = Read(peers[0], AuthorWeights.Equal("a reader"));
         Assert.All(peers, peer => Assert.Equal(Shown(reader), Shown(Read(peer, AuthorWeights.Equal("a reader")))));
         Assert.All(reader.All.Where(bullet => !bullet.IsHidden && bullet.Members.Any(pruned.Contains)), bullet =>
@@ -98,7 +100,7 @@ public class PlaybookMergeTests
         var pruner = history.Aggregate(PlaybookState.Empty(Self(7), PlaybookLimits.Default), Merge);
         var tombstone = Runs.Seal(7, EnvelopeTypes.PlaybookDelta, pruner.Prune(Runs.TaskType, Read(pruner))!, 50);
 
-        // A newcomer hears the tombstone and only the good words of the past, in any order.
+        // // A new peer receives the tombstone and a random subset of the earlier deltas, in any order.
         var stale = history
             .Where(_ => random.Next(2) == 0)
             .Append(tombstone)
@@ -120,7 +122,7 @@ public class PlaybookMergeTests
         var bullet = Assert.Single(Read(revived).Visible);
         Assert.Equal((5UL, 5UL, 0.8), (bullet.Helpful, bullet.Harmful, bullet.Score));
 
-        // It may be pruned again, and then needs new evidence once more.
+        // // A revived bullet can be pruned again, and then requires new evidence again.
         var worse = Of(revived, Runs.Delta(3, "Guess.", 0, 3, 2));
         var again = worse.Prune(Runs.TaskType, Read(worse))!;
         worse = Merge(worse, Runs.Seal(5, EnvelopeTypes.PlaybookDelta, again, 10));
@@ -332,7 +334,7 @@ public class PlaybookMergeTests
         );
     }
 
-    /// <summary>Every counter of every author, and what every tombstone covers.</summary>
+    /// <summary>Returns whether no author's counters and no tombstone's coverage decreased between the two states.</summary>
     private static bool NeverShrinks(PlaybookState before, PlaybookState after)
     {
         var counts = after.Records.ToDictionary(record => (record.Author, record.BulletId));

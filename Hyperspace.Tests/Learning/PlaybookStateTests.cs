@@ -14,7 +14,7 @@ public class PlaybookStateTests
     private static readonly TrajectoryLimits SmallRuns = new(Runs: 8, Failures: 4, LargeRuns: 2, LargeFailures: 1, SmallBytes: 600);
     private static readonly PlaybookLimits SmallInsights = new(Own: 4, Others: 9, OwnTombstones: 2, OthersTombstones: 5, PerAuthor: 3);
 
-    /// <summary>Runs and deltas of a few authors; deltas overlap, contradict each other and come with clocks out of order.</summary>
+    /// <summary>Runs, deltas and tombstones from a few authors. The deltas overlap, conflict and have out-of-order timestamps.</summary>
     private static readonly SignedEnvelope[] Pool =
     [
         .. Enumerable
@@ -83,7 +83,7 @@ public class PlaybookStateTests
         var pruned = Of([Runs.Delta(1, "Guess.", 0, 2), Runs.Delta(2, "Guess.", 1, 0)]);
         Assert.Empty(pruned.Bullets);
 
-        // It does not come back with a late copy of what was known before.
+        // // A late copy of an earlier delta does not revive the bullet.
         Assert.Empty(Add(pruned, Runs.Delta(1, "Guess.", 0, 1)).Bullets);
     }
 
@@ -129,7 +129,7 @@ public class PlaybookStateTests
     private static byte[] Bytes(Known state) =>
         [.. state.Playbook.ToSnapshot().ToByteArray(), .. System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(state.Read().All)];
 
-    /// <summary>What a peer knows of one task type: its runs, and the playbook that follows from them and from the insights.</summary>
+    /// <summary>A peer's state for one task type: its runs, and the playbook derived from those runs and from the insights.</summary>
     private sealed record Known(TrajectoryState Runs, PlaybookCuratorState Playbook)
     {
         public System.Collections.Immutable.ImmutableDictionary<string, SignedEnvelope> Envelopes { get; init; } =

@@ -58,14 +58,14 @@ public class ReflectorActorTests : PatientTestKit
             .ToList();
         runs.ForEach(run => reflector.Tell(run, TestActor));
 
-        // The first one is with the model; of the others the newest wait.
+        // // The first run is in flight at the model. Only the newest of the remaining runs stay queued.
         var dropped = ReceiveN(3).Cast<PlaybookMessages.Reflected>().Select(reflected => reflected.TrajectoryId);
         Assert.Equal(runs.Skip(1).Take(3).Select(run => run.Run.Id), dropped);
         answers.Add(Reflection.None);
         var first = ExpectMsg<PlaybookMessages.Reflected>();
         Assert.Equal((runs[0].Run.Id, 0), (first.TrajectoryId, first.Reflection.Tags.Count));
 
-        // Who stops it gets the credits of the rest.
+        // // Stopping the actor flushes the credits of the queued runs.
         Watch(reflector);
         reflector.Tell(StopEntity.Instance);
         var rest = ReceiveN(ReflectorActor.MaxWaiting).Cast<PlaybookMessages.Reflected>().ToList();

@@ -37,7 +37,7 @@ public class RunBodyTests
         Assert.Equal((Long, Long, compact.Run.BodyBytes, 1), (whole.Run.Output, whole.Run.Steps[0].Output, whole.Run.BodyBytes, whole.Run.Tries));
         Assert.Equal(Long, (await Get(author, id, full: true)).Run.Output);
 
-        // From the disk from now on, whoever is there.
+        // // The body is now read from disk, even if the author is unavailable.
         author.Network.Handle(RpcMethods.TrajectoriesBody, (_, _) => throw new RpcException(RpcStatus.Unavailable, "gone"));
         await peer.Engine.RestartAsync();
         Assert.Equal(Long, (await Get(peer, id, full: true)).Run.Output);
@@ -145,10 +145,13 @@ public class RunBodyTests
     private static async Task<TrajectoryFound> Get(LearningPeer peer, string id, bool full)
     {
         var answer = await peer.Ask<object>(new TrajectoryCommands.Get(Runs.TaskType, id, full));
-        return answer as TrajectoryFound ?? throw new InvalidOperationException($"The run was not given: {(answer as Refusal)?.Message}");
+        return answer as TrajectoryFound ?? throw new InvalidOperationException($"Failed to get the run: {(answer as Refusal)?.Message}");
     }
 
-    /// <summary>The first context of a task type waits for the neighbours, but on a busy machine not until they were caught up with.</summary>
+    /// <summary>
+    /// Triggers a sync with neighbors and polls until the run arrives. On a busy machine, the first context request for a task type can return before the sync
+    /// finishes.
+    /// </summary>
     private static async Task Sync(LearningPeer peer, string id)
     {
         await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, "yamux", 0));

@@ -6,13 +6,13 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>What came to the stub.</summary>
-/// <param name="Path">As <c>/v1/chat/completions</c>.</param>
-/// <param name="Authorization">The header, or empty.</param>
-/// <param name="Body">The request.</param>
+/// <summary>A request received by the stub model.</summary>
+/// <param name="Path">The request path, for example <c>/v1/chat/completions</c>.</param>
+/// <param name="Authorization">The Authorization header, or an empty string if there is none.</param>
+/// <param name="Body">The JSON request body.</param>
 internal sealed record ModelRequest(string Path, string Authorization, JsonNode Body);
 
-/// <summary>A model's endpoint on loopback that speaks OpenAI's wire at <c>/v1/chat/completions</c> and Ollama's at <c>/api/chat</c>.</summary>
+/// <summary>A loopback chat model server that implements the OpenAI API at <c>/v1/chat/completions</c> and the Ollama API at <c>/api/chat</c>.</summary>
 internal sealed class StubModel : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopped = new();
@@ -20,19 +20,19 @@ internal sealed class StubModel : IAsyncDisposable
 
     private StubModel() { }
 
-    /// <summary>What the model says, by the number of the request from 0.</summary>
+    /// <summary>The function that returns the model's output for a zero-based request number.</summary>
     public Func<int, string> Says { get; set; } = _ => "{}";
 
-    /// <summary>The status of all answers.</summary>
+    /// <summary>The HTTP status code of all responses.</summary>
     public int Status { get; set; } = StatusCodes.Status200OK;
 
-    /// <summary>The model takes the request and never answers.</summary>
+    /// <summary>Whether the server accepts requests but never responds.</summary>
     public bool Hangs { get; set; }
 
-    /// <summary>The model answers one request for each turn that it is given; null: all at once.</summary>
+    /// <summary>A semaphore that allows one response per release, or null to respond immediately.</summary>
     public SemaphoreSlim? Turns { get; set; }
 
-    /// <summary>Where to redirect to instead of answering.</summary>
+    /// <summary>The URL to redirect requests to, or null to respond normally.</summary>
     public string? Elsewhere { get; set; }
 
     public ConcurrentQueue<ModelRequest> Requests { get; } = new();
@@ -115,7 +115,10 @@ internal sealed class StubModel : IAsyncDisposable
             }
         );
 
-    /// <summary>Streamed, as Ollama does: a JSON object a line, the text in pieces, the last one done.</summary>
+    /// <summary>
+    /// Writes a response in Ollama's format. A streamed response has one JSON object per line, each with a chunk of text, and the last object is marked as
+    /// done.
+    /// </summary>
     private static async Task WriteOllamaAsync(HttpResponse response, string model, string text, bool stream)
     {
         response.ContentType = stream ? "application/x-ndjson" : "application/json";

@@ -361,7 +361,7 @@ public class TaskTypeActorTests
 
     private static Task<LearningContext> Context(LearningPeer peer) => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, "yamux", 0));
 
-    /// <summary>Asks until the mesh's messages, which nobody acknowledges, have been taken in.</summary>
+    /// <summary>Polls until the context satisfies the condition. Polling is necessary because gossip messages are not acknowledged.</summary>
     private static Task<LearningContext> ContextOnce(LearningPeer peer, Func<LearningContext, bool> condition) =>
         Eventually.SeenAsync(() => Context(peer), condition);
 }

@@ -15,7 +15,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>The exchange of a task type with a neighbour that gives one envelope at a time; the test is its parent.</summary>
+/// <summary>
+/// Tests the exchange actor of a task type against a neighbor that returns one envelope per request. A test probe acts as the actor's parent.
+/// </summary>
 public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("hyperspace-exchange-").FullName;

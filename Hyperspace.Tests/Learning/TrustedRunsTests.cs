@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>The working set on a real store; the test is its parent and sees what it says.</summary>
+/// <summary>Tests the working set of runs against a real store. A test probe acts as the actor's parent and receives its messages.</summary>
 public class TrustedRunsTests
 {
     [Fact]
@@ -28,7 +28,7 @@ public class TrustedRunsTests
             )
         )
         {
-            // The pool of large runs is the smallest.
+            // // Use large runs, because their pool is the smallest.
             var text = new string('x', TrajectoryRules.MaxSharedBytes);
             var proven = Runs.SealedBy(Runs.Author(2), 0.8, "proven", text);
             await store.KeepAsync(proven);
@@ -66,7 +66,7 @@ public class TrustedRunsTests
         Directory.Delete(folder, recursive: true);
     }
 
-    /// <summary>Nobody's word counts until one author's does.</summary>
+    /// <summary>A trust source that trusts no author at first, and a single author after <see cref="Found"/> is called.</summary>
     private sealed class OneAuthor(string author) : ITrust
     {
         private volatile bool _found;

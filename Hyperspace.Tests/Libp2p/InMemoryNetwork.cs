@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Libp2p;
 
-/// <summary>Switches joined by pipes: protocols run over it without sockets, so that tests own time and failures.</summary>
+/// <summary>A network of switches connected by pipes instead of sockets, so that tests control time and failures.</summary>
 internal sealed class InMemoryNetwork
 {
     private readonly ConcurrentDictionary<PeerId, InMemorySwitch> _switches = new();
@@ -38,18 +38,18 @@ internal sealed class InMemorySwitch(InMemoryNetwork network, PeerId local, Mult
 
     public IReadOnlyCollection<PeerId> ConnectedPeers => [.. _connected.Keys];
 
-    /// <summary>When set, nobody can reach this switch any more.</summary>
+    /// <summary>Whether this switch is unreachable.</summary>
     public bool Down { get; set; }
 
-    /// <summary>Streams that this switch opened.</summary>
+    /// <summary>The number of streams that this switch has opened.</summary>
     public int Opened => _opened;
 
-    /// <summary>What the last inbound handler to fail threw.</summary>
+    /// <summary>The most recent exception thrown by an inbound stream handler, or null if there was none.</summary>
     public Exception? Fault { get; private set; }
 
     public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32) => _handlers[protocol] = handler;
 
-    /// <summary>Whose connections a protocol needs now.</summary>
+    /// <summary>Whether each peer's connection is currently protected by a protocol.</summary>
     public ConcurrentDictionary<PeerId, bool> Needed { get; } = new();
 
     public void Protect(PeerId peer, string tag, bool needed) => Needed[peer] = needed;
@@ -60,7 +60,7 @@ internal sealed class InMemorySwitch(InMemoryNetwork network, PeerId local, Mult
         AnnounceProtocols();
     }
 
-    /// <summary>Tells the connected peers what this one serves now, as Identify push does.</summary>
+    /// <summary>Notifies connected peers of this switch's current protocols, as Identify push does.</summary>
     public void AnnounceProtocols()
     {
         foreach (var observer in _connected.Keys.SelectMany(p => network.Find(p)?._observers.Keys ?? []))
@@ -71,7 +71,7 @@ internal sealed class InMemorySwitch(InMemoryNetwork network, PeerId local, Mult
 
     public Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default)
     {
-        Connect(network.Find(address.PeerId!) ?? throw new IOException("Nobody listens there."));
+        Connect(network.Find(address.PeerId!) ?? throw new IOException("No peer is listening at the address."));
         return Task.FromResult(address.PeerId!);
     }
 
@@ -80,19 +80,19 @@ internal sealed class InMemorySwitch(InMemoryNetwork network, PeerId local, Mult
         cancellationToken.ThrowIfCancellationRequested();
         if (!_connected.ContainsKey(peer) && !_addresses.ContainsKey(peer))
         {
-            return Task.FromException<IPeerStream>(new IOException("No address is known."));
+            return Task.FromException<IPeerStream>(new IOException("No address is known for the peer."));
         }
 
         if (network.Find(peer) is not { Down: false } remote || Down)
         {
             _connected.TryRemove(peer, out _);
-            return Task.FromException<IPeerStream>(new IOException("The peer cannot be reached."));
+            return Task.FromException<IPeerStream>(new IOException("The peer is unreachable."));
         }
 
         Connect(remote);
         if (!remote._handlers.TryGetValue(protocols[0], out var handler))
         {
-            return Task.FromException<IPeerStream>(new IOException("The peer speaks none of the protocols."));
+            return Task.FromException<IPeerStream>(new IOException("The peer supports none of the protocols."));
         }
 
         Interlocked.Increment(ref _opened);
@@ -197,7 +197,7 @@ internal sealed class InMemoryStream : IPeerStream
         var length = (int)slice.Length;
         System.Buffers.BuffersExtensions.CopyTo(slice, buffer.Span);
 
-        // From here on the pipe owns the segments again.
+        // After this call, the pipe owns the segments again.
         _input.AdvanceTo(slice.End);
         if (length == 0)
         {

@@ -68,7 +68,7 @@ public class LengthPrefixedTests
             }
             catch (IOException)
             {
-                // Documented: InvalidProtocolBufferException is an IOException.
+                // Expected. InvalidProtocolBufferException also derives from IOException.
             }
         }
     }

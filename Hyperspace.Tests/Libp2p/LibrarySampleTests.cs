@@ -10,7 +10,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p;
 
-/// <summary>The sample of docs/libp2p.md is the code below, and it runs.</summary>
+/// <summary>Tests that the sample in docs/libp2p.md matches the code in this class and runs.</summary>
 public class LibrarySampleTests
 {
     [Fact]

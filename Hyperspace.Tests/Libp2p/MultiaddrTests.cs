@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Libp2p;
 
 public class MultiaddrTests
 {
-    // RFC 8032 test 1's seed.
+    // The seed from RFC 8032, test 1.
     private static readonly byte[] Seed = Convert.FromHexString("9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60");
 
     [Theory]
@@ -56,7 +56,7 @@ public class MultiaddrTests
             }
             catch (FormatException)
             {
-                // The one error that a decoder may raise.
+                // The only exception that the decoder may throw.
             }
         }
     }

@@ -4,7 +4,7 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Gossip reaches who is there; who was away is given what it missed.</summary>
+/// <summary>Tests that a peer that was offline catches up on the gossip that it missed.</summary>
 public sealed class AwayPeerTests : IAsyncLifetime
 {
     private const int Bound = 10;
@@ -32,7 +32,7 @@ public sealed class AwayPeerTests : IAsyncLifetime
 
         await _pair.Payer.Api.CallAsync("reputation.rate", new JsonObject { ["sessionId"] = session, ["value"] = -1 });
         await _pair.Payer.Api.CallAsync("ledger.closeRound");
-        await _pair.UntilAsync("the one that stayed has heard both", async () =>
+        await _pair.UntilAsync("the online peer has received the rating and the settlement", async () =>
             (await KnownAsync(stayed)).Settlements.Count > 0 && (await KnownAsync(stayed)).Reputation != 0.5
         );
         var expected = await KnownAsync(stayed);
@@ -45,11 +45,11 @@ public sealed class AwayPeerTests : IAsyncLifetime
                 return JsonNode.DeepEquals(expected.Settlements, known.Settlements) && Math.Abs(expected.Reputation - known.Reputation) < 0.001;
             },
             Bound,
-            "the one that was away has the same"
+            "the reconnected peer has the same reputation and settlements"
         );
     }
 
-    /// <summary>A peer's word on the payee, and the settlements that it heard.</summary>
+    /// <summary>Returns the payee's reputation at a peer, and the settlements that the peer has received.</summary>
     private async Task<(double Reputation, JsonArray Settlements)> KnownAsync(PeerProcess peer)
     {
         using var api = Hyperspace.Host.Api.ApiClient.ForDataDirectory(Path.GetDirectoryName(peer.TokenFile)!);

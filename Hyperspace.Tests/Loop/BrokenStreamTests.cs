@@ -4,7 +4,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Two peer processes whose connection breaks in the middle of a stream, which the payee does not notice at once.</summary>
+/// <summary>Tests two peer processes whose connection drops in the middle of a stream, without the payee noticing immediately.</summary>
 public class BrokenStreamTests
 {
     private const int Tokens = 200;
@@ -34,7 +34,7 @@ public class BrokenStreamTests
                 (total, total),
                 ((await PaidPair.ChannelAsync(pair.Payer, "payer")).Accepted, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent)
             );
-            await pair.UntilAsync("the books agree", async () =>
+            await pair.UntilAsync("both ledgers agree", async () =>
                 (await OwedAsync(pair.Payer, pair.Payee), await OwedAsync(pair.Payee, pair.Payer)) == (-total, total)
             );
         }
@@ -44,14 +44,17 @@ public class BrokenStreamTests
         }
     }
 
-    /// <summary>Returns when the payer knows what the stream has cost, and the payee has given it up though its tool had more tokens after that.</summary>
+    /// <summary>
+    /// Drops the connection during a stream. Returns once the payer has the stream's final cost and the payee has canceled the stream, although the tool had
+    /// more tokens to send.
+    /// </summary>
     private static async Task BreakAsync(StreamingPair streaming, string session)
     {
         var pair = streaming.Pair;
         using var gate = streaming.Tool.Close();
         var parameters = new JsonObject
         {
-            // More than the sockets' buffers hold: its end would not be told from being given up.
+            // Exceeds the socket buffers. Otherwise, completion would be indistinguishable from cancellation.
             ["tokens"] = 1_000_000,
             ["padding"] = 1000,
             ["holdAt"] = Heard,
@@ -65,10 +68,10 @@ public class BrokenStreamTests
         }
         catch (CommandException e) when (e.Code == "PAYMENT_PENDING")
         {
-            // The payee could not be asked in time; it is, until it answers.
+            // The status query to the payee timed out. The payer retries until the payee responds.
         }
 
-        await pair.UntilAsync("the payer knows what the stream has cost", async () =>
+        await pair.UntilAsync("the session has recorded the cost of the stream", async () =>
             (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>() == HeardCost
         );
         gate.Open();

@@ -7,15 +7,15 @@ using Xunit.Abstractions;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>
-/// Each side dies at each step of a channel's life as by kill -9, once. After it is started again, with nobody's help, the
-/// session, the channel at both sides and the tool agree.
+/// Crashes each side once at each step of a channel's lifecycle, as <c>kill -9</c> would. After a restart, the session, both sides of the channel and the tool
+/// must agree without manual intervention.
 /// </summary>
 [Collection(PaidPairCollection.Name)]
 public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>All, or one for each side.</summary>
+    /// <summary>The crash points: all of them in a thorough run, otherwise one for each side.</summary>
     public static TheoryData<string> Points => [.. Thorough.Of(ChannelFaults.All, ["payer.resolved", "payee.voucher-taken"])];
 
     [Theory]
@@ -24,7 +24,7 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
     {
         var pair = await fixture.ReadyAsync();
         var isPayer = point.StartsWith("payer.", StringComparison.Ordinal);
-        await pair.UntilAsync("no channel is left of the test before", async () =>
+        await pair.UntilAsync("the channels of the previous test are closed", async () =>
         {
             foreach (
                 var left in (await PayingAsync(pair)).Where(c =>
@@ -46,14 +46,14 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
         var died = victim.ExitedAsync(timeout.Token);
         var life = LiveAsync(pair, id => session = id);
 
-        // 128 + SIGKILL: it died there, and of nothing else.
+        // Exit code 137 (128 + SIGKILL) shows that the process died at the crash point and not from another cause.
         await Task.WhenAny(died, life.ContinueWith(_ => Task.Delay(TimeSpan.FromSeconds(1)), TaskScheduler.Default).Unwrap());
         var exit = died.IsCompleted ? await died : -1;
         await RestartAsync(pair, isPayer);
         output.WriteLine(string.Join('\n', await life));
         Assert.Equal(137, exit);
 
-        await pair.UntilAsync("nothing is in flight, being topped up, closing or reserved, and the payer has heard what was given back", async () =>
+        await pair.UntilAsync("no payment, top-up, close or reservation is pending, and the payer has received all refunds", async () =>
             await PaidPair.RefundsAsync(pair.Payer, "payer") == await PaidPair.RefundsAsync(pair.Payee, "payee")
             && Deposits((await PayingAsync(pair)).Where(c => c["vouchers"]!.GetValue<long>() > 0)).IsSubsetOf(Deposits(await ReceivingAsync(pair.Payee)))
             && (await PayingAsync(pair)).All(c => !c["inFlight"]!.GetValue<bool>() && c["toppingUpTo"] is null && c["phase"]!.GetValue<string>() != "closing")
@@ -73,7 +73,7 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
         }
 
         var (spent, bySession) = (0m, 0m);
-        await pair.UntilAsync("the session has spent what the payee got, but for the two payments beside it", async () =>
+        await pair.UntilAsync("the session has spent what the payee received, excluding the two manual payments", async () =>
         {
             spent = await SpentAsync(pair.Payee) - before;
             bySession = session is null ? 0 : (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>();
@@ -81,11 +81,11 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
         });
         output.WriteLine($"{point}: {spent} spent, {bySession} of it by the session, the tool ran {pair.Tool.Served - served} times");
 
-        // A call whose outcome died with the payee was given back.
+        // A call whose outcome was lost in the payee's crash is refunded.
         Assert.InRange((pair.Tool.Served - served) * PaidPair.Price, 0, bySession + await PaidPair.RefundsAsync(pair.Payee, "payee") - refunds);
     }
 
-    /// <summary>A whole life of a channel; whatever fails because someone died is part of it.</summary>
+    /// <summary>Runs a channel's full lifecycle and returns the error messages. Failures caused by the crash are expected.</summary>
     private static async Task<IReadOnlyList<string>> LiveAsync(PaidPair pair, Action<string> begun)
     {
         var payer = pair.Payer.Api;
@@ -153,7 +153,7 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
             await pair.StartPayeeAsync();
         }
 
-        await pair.UntilAsync("the two are connected", async () =>
+        await pair.UntilAsync("the peers are connected", async () =>
         {
             await pair.Payer.Api.CallAsync("node.connect", new JsonObject { ["multiaddr"] = pair.Payee.Listen });
             return true;
@@ -166,7 +166,9 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
     private static async Task<List<JsonNode>> ReceivingAsync(ChildPeer payee) =>
         [.. (await payee.Api.CallAsync("micropayments.channel.list"))!.AsArray().Where(c => c!["side"]!.GetValue<string>() == "payee").Select(c => c!)];
 
-    /// <summary>A top-up that the payee took and the payer does not know of yet is asked for again until both have the same.</summary>
+    /// <summary>
+    /// Returns the ID and deposit of each channel. The payer retries a top-up that only the payee has recorded until both sides have the same deposit.
+    /// </summary>
     private static HashSet<(string, decimal?)> Deposits(IEnumerable<JsonNode> channels) =>
         [.. channels.Where(c => c["channelId"] is not null).Select(c => (c["channelId"]!.GetValue<string>(), Money(c["deposit"])))];
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>A tool behind HTTP on loopback that counts how often it really served, by request body; it outlives the peers that are killed.</summary>
+/// <summary>An HTTP tool on loopback that counts the calls that it serves, by request body. The tool outlives the peers that a test kills.</summary>
 internal sealed class CountingTool : IAsyncDisposable
 {
     private WebApplication _app = null!;
@@ -19,10 +19,10 @@ internal sealed class CountingTool : IAsyncDisposable
 
     public int Served => Volatile.Read(ref _served);
 
-    /// <summary>How often it served a call whose parameter <c>number</c> it had served before.</summary>
+    /// <summary>The number of served calls whose <c>number</c> parameter had already been served.</summary>
     public int ServedAgain => Served - _numbers.Count;
 
-    /// <summary>How much longer its answers are.</summary>
+    /// <summary>The number of padding characters appended to each response.</summary>
     public int Padding { get; set; }
 
     public static async Task<CountingTool> StartAsync()
@@ -52,17 +52,19 @@ internal sealed class CountingTool : IAsyncDisposable
         return tool;
     }
 
-    /// <summary>What its parameter <c>fail</c> may say; anything else is an HTTP 500.</summary>
+    /// <summary>The values of the <c>fail</c> parameter that select a specific failure. Any other value causes HTTP 500.</summary>
     public const string TooLarge = "too large",
         Cut = "cut";
 
-    /// <summary>The deadline of a call that is to end while its tool runs: long enough to be paid and to get there on a busy machine.</summary>
+    /// <summary>
+    /// The deadline of a call that must time out while its tool runs. It is long enough for the call to be paid and to reach the tool on a busy machine.
+    /// </summary>
     public const int ShortDeadlineMs = 5_000;
 
-    /// <summary>Every call fails from now on, or none.</summary>
+    /// <summary>Sets whether all subsequent calls fail.</summary>
     public void Break(bool isBroken) => _isBroken = isBroken;
 
-    /// <summary>Holds every call back until the gate is opened.</summary>
+    /// <summary>Blocks every call until the returned gate is opened.</summary>
     public Gate Close() => _gate = new Gate();
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
@@ -75,7 +77,7 @@ internal sealed class CountingTool : IAsyncDisposable
         private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private readonly TaskCompletionSource _open = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Ends when the first call is held back.</summary>
+        /// <summary>A task that completes when the first call is blocked.</summary>
         public Task Reached => _reached.Task.WaitAsync(Timeout);
 
         public bool IsReached => _reached.Task.IsCompleted;

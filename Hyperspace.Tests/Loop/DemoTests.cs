@@ -37,7 +37,7 @@ public class DemoTests
         }
         catch (IOException)
         {
-            // It ended meanwhile, or this system has no /proc.
+            // The process has exited, or this system has no /proc.
             return "";
         }
     }

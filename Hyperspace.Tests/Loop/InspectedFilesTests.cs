@@ -2,10 +2,13 @@ using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>An operator looks into the databases of peers that run, with another program.</summary>
+/// <summary>Tests that an operator can inspect the databases of running peers with another program.</summary>
 public class InspectedFilesTests
 {
-    /// <summary>A program that finds no lock of another one takes itself for the last, and removes the log that the peer goes on writing to.</summary>
+    /// <summary>
+    /// If an SQLite client finds no lock from another process, it assumes that it is the last connection and deletes the write-ahead log that the peer is still
+    /// writing to.
+    /// </summary>
     [Fact]
     public async Task Payments_after_the_look_survive_a_kill()
     {

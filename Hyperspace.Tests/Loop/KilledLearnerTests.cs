@@ -8,8 +8,8 @@ using Xunit.Abstractions;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>
-/// A peer dies by kill -9 in the middle of learning, again and again: nothing that it acknowledged is lost, nothing counts twice, and
-/// nobody hears older counters from it.
+/// Repeatedly kills a peer with <c>kill -9</c> while it learns. No acknowledged write may be lost or counted twice, and the counters that the peer reports must
+/// never decrease.
 /// </summary>
 public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetime
 {
@@ -69,12 +69,12 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             Assert.Equal(held, Both(held, heard));
             output.WriteLine(
                 $"round {round}: {storm.Deeds.Count(deed => deed.IsAcknowledged)} acknowledged "
-                    + $"({string.Join(", ", storm.Deeds.CountBy(deed => deed.Kind))}), {storm.Deeds.Count(deed => !deed.IsAcknowledged)} on their way; "
-                    + $"killed after {killed.TotalSeconds:0.0} s, checked after {clock.Elapsed.TotalSeconds:0.0} s"
+                    + $"({string.Join(", ", storm.Deeds.CountBy(deed => deed.Kind))}), {storm.Deeds.Count(deed => !deed.IsAcknowledged)} in flight; killed "
+                    + $"after {killed.TotalSeconds:0.0} s, checked after {clock.Elapsed.TotalSeconds:0.0} s"
             );
         }
 
-        // The neighbour takes what is learnt after the crashes.
+        // The neighbor must still accept updates that the peer makes after the crashes.
         await storm.RunOnceAsync(_victim, 1, CancellationToken.None);
         await Eventually.TrueAsync(() =>
         {
@@ -89,7 +89,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
             CancellationToken.None
         );
 
-    /// <summary>What lies on the disk of a peer that is dead.</summary>
+    /// <summary>Checks the files that the killed peer left on disk.</summary>
     private void CheckFiles(LearningStorm storm, int round)
     {
         var copy = Path.Combine(_directory.FullName, $"copy-{round}");
@@ -109,24 +109,24 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         AssertRecount(storm, own);
         foreach (var (capability, heard) in LearnerFiles.Sums(NeighboursData, _victim.PeerId))
         {
-            // What others were told was on the disk before.
+            // The peer must persist data before it sends the data to other peers.
             Assert.True(
                 own.TryGetValue(capability, out var known) && (known.Outcomes > heard.Outcomes || Bytes(known).SequenceEqual(Bytes(heard))),
-                $"{capability}: {heard.Outcomes} outcomes were told, {known?.Outcomes} are there."
+                $"{capability}: the neighbor received {heard.Outcomes} outcomes, but {known?.Outcomes} are on disk."
             );
         }
     }
 
-    /// <summary>What the peer says and knows once it is up again.</summary>
+    /// <summary>Checks the state that the peer reports after a restart.</summary>
     private async Task CheckAsync(LearningStorm storm)
     {
         foreach (var rating in storm.Deeds.Where(deed => deed is { Kind: "rate", IsAcknowledged: true }))
         {
             var reputation = (await _victim.Api.CallAsync("reputation.get", new JsonObject { ["peerId"] = rating.Word }))!["reputation"]!.GetValue<double>();
-            Assert.True(rating.Good ? reputation > 0.5 : reputation < 0.5, $"{rating.Word} was rated {rating.Good} and stands at {reputation}.");
+            Assert.True(rating.Good ? reputation > 0.5 : reputation < 0.5, $"{rating.Word} has reputation {reputation} after a rating (positive: {rating.Good}).");
         }
 
-        // Credit and outcomes of the last runs may be late, never lost.
+        // Credits and outcomes of the latest runs may be delayed, but must not be lost.
         await Eventually.SeenAsync(() => MissingAsync(storm), missing => missing is null, timeoutSeconds: 60);
     }
 
@@ -136,7 +136,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         AssertRecount(storm, own);
         if (storm.Runs.FirstOrDefault(run => run.IsAcknowledged && Counted(own, run) != 1) is { } unseen)
         {
-            return $"The matrix has not learnt of the run {unseen.Id}.";
+            return $"The matrix has no outcome for run {unseen.Id}.";
         }
 
         var said = await _observer.PullAsync(_victim, LearningStorm.TaskType);
@@ -151,10 +151,10 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
                     [(evidence.Helpful, credits.FindAll(deed => deed.Good)), (evidence.Harmful, credits.FindAll(deed => !deed.Good))]
             )
             {
-                Assert.True(counted <= (ulong)deeds.Count, $"The bullet {id} was credited {counted} times by {deeds.Count}.");
+                Assert.True(counted <= (ulong)deeds.Count, $"Bullet {id} was credited {counted} times by only {deeds.Count} operations.");
                 if (counted < (ulong)deeds.Count(deed => deed.IsAcknowledged))
                 {
-                    return $"The bullet {id} was credited {counted} times, and {deeds.Count(deed => deed.IsAcknowledged)} are acknowledged.";
+                    return $"Bullet {id} was credited {counted} times, but {deeds.Count(deed => deed.IsAcknowledged)} operations were acknowledged.";
                 }
             }
 
@@ -169,17 +169,17 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         foreach (var shown in storm.Runs.SelectMany(run => run.Exemplars.Select(id => (Id: id, run.IsAcknowledged))).GroupBy(shown => shown.Id))
         {
             var retrieved = said.Exemplars.GetValueOrDefault(shown.Key);
-            Assert.True(retrieved <= (ulong)shown.Count(), $"The exemplar {shown.Key} was credited {retrieved} times by {shown.Count()}.");
+            Assert.True(retrieved <= (ulong)shown.Count(), $"Exemplar {shown.Key} was credited {retrieved} times by only {shown.Count()} runs.");
             if (retrieved < (ulong)shown.Count(one => one.IsAcknowledged))
             {
-                return $"The exemplar {shown.Key} was credited {retrieved} times, and {shown.Count(one => one.IsAcknowledged)} are acknowledged.";
+                return $"Exemplar {shown.Key} was credited {retrieved} times, but {shown.Count(one => one.IsAcknowledged)} runs were acknowledged.";
             }
         }
 
         return null;
     }
 
-    /// <summary>The sums are those of the outcomes that are in them, and no outcome is in them twice.</summary>
+    /// <summary>Asserts that the totals match the outcomes that they contain, and that no outcome is counted twice.</summary>
     private static void AssertRecount(LearningStorm storm, IReadOnlyDictionary<string, OutcomeSums> own)
     {
         foreach (var (capability, sums) in own)
@@ -206,7 +206,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
 
     private static byte[] Bytes(OutcomeSums sums) => Google.Protobuf.MessageExtensions.ToByteArray(sums.ToWire(""));
 
-    /// <summary>As a neighbour merges it: the larger counters of both.</summary>
+    /// <summary>Merges two sets of counters as a neighbor does, by taking the maximum of each counter.</summary>
     private static Dictionary<string, BulletEvidence> Both(Dictionary<string, BulletEvidence> before, Dictionary<string, BulletEvidence> now) =>
         before.Keys.Union(now.Keys).ToDictionary(id => id, id => before.GetValueOrDefault(id).Max(now.GetValueOrDefault(id)), StringComparer.Ordinal);
 }

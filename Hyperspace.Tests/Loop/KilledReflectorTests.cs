@@ -6,7 +6,7 @@ using Hyperspace.Tests.Learning;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>A peer dies by kill -9 while a slow model reflects on its runs.</summary>
+/// <summary>Kills a peer with <c>kill -9</c> while a slow model reflects on the peer's runs.</summary>
 public sealed class KilledReflectorTests : IAsyncLifetime
 {
     private const string TaskType = "slow";
@@ -20,7 +20,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        // It says nothing of any bullet: what it reflected on is counted as neutral, what was judged by its outcome as helpful.
+        // The model tags no bullets. A run that the model reflects on therefore counts as neutral, and a run that is judged by its outcome counts as helpful.
         _model = await StubModel.StartAsync();
         (_model.Turns, _model.Says) = (_turns, _ => """{"tags":[],"insights":[]}""");
         await StartAsync();
@@ -72,7 +72,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
             );
         }
 
-        // One is with the model, and the newest wait; the older ones were more than can wait.
+        // The model is processing one run and the newest runs are queued. The older runs overflowed the queue.
         var judged = (ulong)(Runs - ReflectorActor.MaxWaiting - 1);
         await UntilCountedAsync(new BulletEvidence(1 + judged, 0, 0));
         await KillAsync();
@@ -84,7 +84,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
         _turns.Release(Runs);
         await UntilCountedAsync(new BulletEvidence(1 + judged, 0, ReflectorActor.MaxWaiting + 1));
 
-        // Nobody asks the model again about what it has answered.
+        // Runs that the model has already answered are not sent again.
         await KillAsync();
         var asked = _model.Requests.Count;
         await _peer.Api.CallAsync("selfImproving.recordTrajectory", Of(new() { ["steps"] = Steps(), ["reward"] = 1 }));

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>
-/// The seller's process is killed while it owes the answer to a paid call. Started again, it is asked for it with the same request and the same voucher: for
-/// one payment there is one outcome.
+/// Kills the seller's process before it responds to a paid call. After a restart, the buyer retries with the same request and voucher. One payment must yield
+/// exactly one outcome.
 /// </summary>
 [Collection(PaidPairCollection.Name)]
 public class KilledSellerTests(PaidPairFixture fixture)
@@ -21,12 +21,12 @@ public class KilledSellerTests(PaidPairFixture fixture)
         Assert.Equal((true, $"served {served + 1}"), (answer["ok"]!.GetValue<bool>(), answer["content"]!.GetValue<string>()));
         Assert.Equal(PaidPair.Price, answer["cost"]!.GetValue<decimal>());
         Assert.Equal(served + 1, pair.Tool.Served);
-        await pair.UntilAsync("both sides have the one payment", async () =>
+        await pair.UntilAsync("both sides have recorded exactly one payment", async () =>
             await BudgetAsync(pair, session) == (PaidPair.Price, 0m) && (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent == spent + PaidPair.Price
         );
     }
 
-    /// <summary>On a pair of its own: others must not meet the price.</summary>
+    /// <summary>Uses a dedicated pair so that the price change does not affect other tests.</summary>
     [ThoroughFact]
     public async Task An_outcome_that_was_paid_is_given_also_when_the_tool_has_become_free()
     {
@@ -41,14 +41,14 @@ public class KilledSellerTests(PaidPairFixture fixture)
         Assert.Equal(1, pair.Tool.Served);
     }
 
-    /// <summary>Nobody knows how far the tool came: it does not run again, and its price is given back.</summary>
+    /// <summary>The tool's progress is unknown, so the tool is not run again and the call is refunded.</summary>
     [Fact]
     public async Task A_run_that_ended_with_the_seller_is_given_back_and_the_repeated_call_says_so()
     {
         var pair = await fixture.ReadyAsync();
         var session = await pair.BeginAsync(1);
 
-        // What was spent alone would not do: calls of other tests may be given back meanwhile.
+        // The amount spent alone is not stable, because calls from other tests may be refunded concurrently.
         var (paid, refunded) = (await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent"), await PaidPair.RefundsAsync(pair.Payee, "payee"));
         using var gate = pair.Tool.Close();
         var first = pair.InvokeAsync(session, 1, key: "once");
@@ -59,9 +59,9 @@ public class KilledSellerTests(PaidPairFixture fixture)
 
         var answer = await pair.RepeatAsync(session, 1, "once");
         Assert.False(answer["ok"]!.GetValue<bool>());
-        Assert.Contains("given back", answer["error"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("was refunded", answer["error"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal((0m, PaidPair.Price), (answer["cost"]!.GetValue<decimal>(), answer["refunded"]!.GetValue<decimal>()));
-        await pair.UntilAsync("neither side has a payment", async () =>
+        await pair.UntilAsync("the payment is refunded on both sides", async () =>
             await BudgetAsync(pair, session) == (0m, 0m)
             && await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent") == paid + PaidPair.Price
             && await PaidPair.RefundsAsync(pair.Payee, "payee") >= refunded + PaidPair.Price
@@ -78,7 +78,7 @@ public class KilledSellerTests(PaidPairFixture fixture)
     {
         await pair.Payee.DisposeAsync();
         await pair.StartPayeeAsync();
-        await pair.UntilAsync("the two are connected", async () =>
+        await pair.UntilAsync("the peers are connected", async () =>
         {
             await pair.Payer.Api.CallAsync("node.connect", new JsonObject { ["multiaddr"] = pair.Payee.Listen });
             return true;

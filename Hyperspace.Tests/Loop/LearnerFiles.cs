@@ -6,12 +6,11 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>What a peer's data directory holds of what it learnt, read beside the peer.</summary>
+/// <summary>Reads the learning data in a peer's data directory directly, bypassing the peer.</summary>
 internal static class LearnerFiles
 {
     /// <summary>
-    /// Copies the databases of a dead peer, as the next process will find them; SQLite recovers the copies, not what the peer is to recover
-    /// itself.
+    /// Copies a killed peer's databases as the next process would find them. SQLite then recovers the copies and leaves the originals for the peer to recover.
     /// </summary>
     public static void Copy(string dataDirectory, string to)
     {
@@ -30,11 +29,11 @@ internal static class LearnerFiles
         return (string)command.ExecuteScalar()!;
     }
 
-    /// <summary>Ids of the runs that the peer itself recorded.</summary>
+    /// <summary>Returns the IDs of the runs that the peer recorded locally.</summary>
     public static HashSet<string> OwnRuns(string directory) =>
         [.. Read(directory, ExperienceFile.FileName, "SELECT id FROM runs WHERE own = 1", row => Convert.ToHexStringLower((byte[])row[0]))];
 
-    /// <summary>What the author's outcomes add up to, by capability.</summary>
+    /// <summary>Returns the totals of an author's outcomes, by capability.</summary>
     public static IReadOnlyDictionary<string, OutcomeSums> Sums(string directory, string author) =>
         Read(directory, MatrixStore.FileName, $"SELECT capability, sums FROM sums WHERE author = '{author}'", row =>
                 (Capability: (string)row[0], Sums: OutcomeSums.FromWire(MatrixSums.Parser.ParseFrom((byte[])row[1]))!)

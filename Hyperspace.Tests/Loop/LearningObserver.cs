@@ -11,7 +11,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>A neighbour that takes what a peer gives by <c>trajectories.sync</c> and remembers the latest that each author has said.</summary>
+/// <summary>A neighbor that pulls a peer's records with <c>trajectories.sync</c> and returns the latest counters that the peer authored.</summary>
 internal sealed class LearningObserver : IAsyncDisposable
 {
     private readonly KeyPair _keys = KeyPair.Generate();
@@ -26,7 +26,7 @@ internal sealed class LearningObserver : IAsyncDisposable
         _trajectories = new SyncClient(_rpc, _switch, RpcMethods.TrajectoriesSync);
     }
 
-    /// <summary>What a peer itself says now: its counters of bullets and of exemplars. Asks again while the peer is still starting.</summary>
+    /// <summary>Returns the peer's own current bullet and exemplar counters. Retries while the peer is starting.</summary>
     public async Task<(Dictionary<string, BulletEvidence> Bullets, Dictionary<string, ulong> Exemplars)> PullAsync(ChildPeer peer, string taskType)
     {
         var address = Multiaddr.Parse(peer.Listen);

@@ -8,8 +8,8 @@ using Hyperspace.Libp2p.Keys;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>
-/// An agent that learns through its peer as fast as it can until the peer dies, and remembers what it was told: what was
-/// acknowledged must be there for good, what was on its way may be there, and nothing may be there twice.
+/// An agent that sends learning operations to its peer as fast as possible until the peer dies, and records which operations were acknowledged. Acknowledged
+/// operations must be durable, in-flight operations may be present, and no operation may be applied twice.
 /// </summary>
 /// <param name="provider">The peer whose capabilities are used and voted on.</param>
 internal sealed class LearningStorm(string provider)
@@ -18,7 +18,7 @@ internal sealed class LearningStorm(string provider)
     public const int Capabilities = 6;
     private const int Runners = 3;
 
-    /// <summary>Sentences that many runs are handed; unlike each other, so that none stands for another.</summary>
+    /// <summary>The sentences that many runs receive as context. They are dissimilar so that none is treated as a duplicate of another.</summary>
     private static readonly string[] Sentences =
     [
         "Begin with the narrowest query.",
@@ -31,10 +31,10 @@ internal sealed class LearningStorm(string provider)
 
     public ConcurrentQueue<Deed> Deeds { get; } = new();
 
-    /// <summary>A run that went well, badly, or neither, with what it was handed.</summary>
+    /// <summary>The run operations, each with its outcome and the context that it received.</summary>
     public IEnumerable<Deed> Runs => Deeds.Where(deed => deed.Kind == "run");
 
-    /// <summary>Works until the peer is gone. Whatever it refuses while it lives is thrown.</summary>
+    /// <summary>Sends operations until the peer is stopped. Throws if the running peer rejects an operation.</summary>
     public Task RunAsync(ChildPeer peer, CancellationToken stopped) =>
         Task.WhenAll([
             .. Enumerable.Range(0, Runners).Select(i => UntilGoneAsync(async () => await RunOnceAsync(peer, i, stopped), stopped)),
@@ -43,7 +43,7 @@ internal sealed class LearningStorm(string provider)
             UntilGoneAsync(async () => await RateAsync(peer, stopped), stopped),
         ]);
 
-    /// <summary>Has the peer reflect the sentences that runs are handed.</summary>
+    /// <summary>Seeds the peer's playbook with the sentences that runs receive as context.</summary>
     public async Task BeginAsync(ChildPeer peer)
     {
         foreach (var sentence in Sentences)
@@ -115,7 +115,7 @@ internal sealed class LearningStorm(string provider)
             ));
     }
 
-    // Not more than a playbook keeps of one author.
+    // Stays within the playbook's limit per author.
     private async Task ReflectAsync(ChildPeer peer, CancellationToken stopped)
     {
         var (word, number) = Word();
@@ -162,18 +162,18 @@ internal sealed class LearningStorm(string provider)
         }
         catch (Exception e) when (stopped.IsCancellationRequested && e is CommandException { Code: null } or OperationCanceledException)
         {
-            // It died in the middle of the call.
+            // The peer died during the call.
         }
     }
 
-    /// <summary>A word that nothing else has, and that no stemming changes.</summary>
+    /// <summary>Returns a unique word that stemming does not change.</summary>
     private (string Word, int Number) Word()
     {
         var number = Interlocked.Increment(ref _words);
         return ("q" + string.Concat(Enumerable.Range(0, 5).Select(i => (char)('a' + ((number >> (4 * i)) & 15)))) + "q", number);
     }
 
-    /// <summary>Something that the agent asked the peer to remember.</summary>
+    /// <summary>A write that the agent sent to the peer.</summary>
     internal sealed record Deed(string Kind, string Word)
     {
         public string Capability { get; init; } = "";
@@ -184,7 +184,7 @@ internal sealed class LearningStorm(string provider)
 
         public IReadOnlyList<string> Exemplars { get; init; } = [];
 
-        /// <summary>The term that a vote or a run leaves in the matrix.</summary>
+        /// <summary>The term that a vote or a run adds to the matrix.</summary>
         public uint Term => MatrixTerms.Of(Word).Single();
 
         public string? Id { get; set; }

@@ -4,7 +4,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>The ledgers of two real processes that pay each other for calls.</summary>
+/// <summary>Tests the ledgers of two peer processes that exchange payments for calls.</summary>
 public class LedgerTests
 {
     [ThoroughFact]
@@ -17,12 +17,12 @@ public class LedgerTests
         Assert.Equal(5 * PaidPair.Price, await BalanceAsync(pair.Payee, "peer:" + pair.Payer.PeerId));
         Assert.Equal(-5 * PaidPair.Price, await BalanceAsync(pair.Payee, "income"));
 
-        // A session's account is written with the channel's next event that nobody waits for.
+        // The session's account is updated by the channel's next event, which is written asynchronously.
         await pair.UntilAsync("the session's account is written", async () => await BalanceAsync(pair.Payer, "session:" + session) == 5 * PaidPair.Price);
         await AuditAsync(pair.Payer);
         await AuditAsync(pair.Payee);
 
-        // Both close the round of the same period, and hear of each other's.
+        // Both peers close the round for the same period and receive each other's settlement.
         var round = await CloseAsync(pair, session);
         foreach (var peer in (ChildPeer[])[pair.Payer, pair.Payee])
         {
@@ -50,7 +50,7 @@ public class LedgerTests
         await AuditAsync(pair.Payer);
         await AuditAsync(pair.Payee);
 
-        // A statement in pages comes to the balance.
+        // The lines of a paged statement add up to the balance.
         var (sum, after) = (0m, (string?)null);
         do
         {
@@ -73,7 +73,7 @@ public class LedgerTests
         Assert.Equal((paid, 10 - paid), (credit["used"]!.GetValue<decimal>(), credit["left"]!.GetValue<decimal>()));
     }
 
-    /// <summary>Closes the round on both sides; when the clock goes into the next period in between, once more in that one.</summary>
+    /// <summary>Closes the round on both sides. Retries once if a new period starts between the two calls.</summary>
     private static async Task<string> CloseAsync(PaidPair pair, string session)
     {
         for (var attempt = 0; ; attempt++)
@@ -89,7 +89,7 @@ public class LedgerTests
             }
             catch (CommandException e) when (e.Code == "CONFLICT" && attempt == 0)
             {
-                // The clock has closed it.
+                // The timer has already closed the round.
             }
 
             Assert.Equal(0, attempt);

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>The tools that a peer has for its own agents: there from the start, and for nobody else until they are registered.</summary>
+/// <summary>Tests a peer's local tools, which are available to its own agents from startup and hidden from other peers until they are registered.</summary>
 public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<LocalToolsTests.Pair>
 {
     private ChildPeer Owner => pair.Owner;
@@ -69,14 +69,14 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         );
         folder.Delete(recursive: true);
         Assert.StartsWith(
-            "INVALID_PARAMS: There is no 'sales.csv' in ",
+            "INVALID_PARAMS: 'sales.csv' was not found in ",
             (await Owner.Api.CallAsync("tool.invoke", call.DeepClone().AsObject()))!["error"]!.GetValue<string>(),
             StringComparison.Ordinal
         );
         call["folder"] = "sales";
         Assert.Equal("INVALID_PARAMS", await RefusalAsync(() => Owner.Api.CallAsync("tool.invoke", call)));
 
-        // The session's trace is this peer's own; the run that is recorded from it is everybody's.
+        // The session's trace is private to this peer, but a run recorded from the trace is public.
         var trace = (await CallAsync(Owner, "state.get", $$"""{"sessionId":"{{session}}"}"""))["trace"]!;
         Assert.Contains("Rome", trace.ToJsonString(), StringComparison.Ordinal);
         var run = new JsonObject
@@ -97,13 +97,13 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     {
         var found = await CallAsync(Owner, "tool.discover", """{"query":"translate to Klingon","explain":true}""");
         Assert.Empty(found["tools"]!.AsArray());
-        Assert.Contains("none has anything to do with it", found["reason"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("none matches the query", found["reason"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
     [ThoroughFact]
     public async Task Nobody_else_sees_or_runs_them_until_they_are_registered()
     {
-        // Found by the other peer, so all ways by which tools are found work by now: its record, the DHT and gossip.
+        // Once the other peer finds the marker, every discovery path is working: the capability record, the DHT and gossip.
         await RegisterAsync("marker", "fetch-page");
         var offered = await FoundByOtherAsync("marker");
         Assert.Equal(["marker"], offered);
@@ -118,7 +118,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => InvokeAsync(Other, id, """{"file":"x.csv"}""")));
         Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => StreamAsync(Other, id)));
 
-        // Offered by choice, with a folder of its own: the others of the peer's agents stay closed.
+        // Register one tool explicitly, with its own folder. The folders of the peer's own agents stay inaccessible.
         await RegisterAsync("tables", "table-query", pair.Open);
         Assert.Equal(["marker", "tables"], await FoundByOtherAsync("tables"));
         Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => InvokeAsync(Other, id, """{"file":"x.csv"}""")));
@@ -190,7 +190,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
             }
         );
 
-    /// <summary>A peer with local tools, another peer, and a search that answers as SearXNG does.</summary>
+    /// <summary>A fixture with a peer that has local tools, a second peer, and a stub SearXNG search server.</summary>
     public sealed class Pair : IAsyncLifetime
     {
         private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-local-");

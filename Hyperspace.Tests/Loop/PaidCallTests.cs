@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Money between real processes: under concurrency and under kill -9.</summary>
+/// <summary>Tests payments between real processes under concurrency and <c>kill -9</c>.</summary>
 [Collection(PaidPairCollection.Name)]
 public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
 {
@@ -17,7 +17,7 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
         var pair = await fixture.ReadyAsync();
         var session = await pair.BeginAsync(100 * PaidPair.Price);
 
-        // With refunds: the price of a call of the test before may be given back meanwhile.
+        // Include refunds, because a call from the previous test may be refunded concurrently.
         var (served, paid) = (pair.Tool.Served, await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent"));
         using var done = new CancellationTokenSource();
         var watching = WatchBudgetAsync(pair, session, done.Token);
@@ -41,7 +41,7 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
         var looks = await watching;
 
         var outcomes = results.GroupBy(r => r).ToDictionary(g => g.Key, g => g.Count());
-        output.WriteLine($"{string.Join(", ", outcomes.Select(o => $"{o.Value} {o.Key}"))}; the budget was looked at {looks} times meanwhile");
+        output.WriteLine($"{string.Join(", ", outcomes.Select(o => $"{o.Value} {o.Key}"))}; the budget was polled {looks} times");
         Assert.Equal(new Dictionary<string, int> { ["ok"] = 100, ["BUDGET_EXCEEDED"] = 900 }, outcomes);
         Assert.Equal(served + 100, pair.Tool.Served);
         var budget = (await pair.SessionAsync(session))["budget"]!;
@@ -94,7 +94,7 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
                     }
                     catch (Exception e) when (e is CommandException or HttpRequestException or TaskCanceledException)
                     {
-                        // Calls in flight at the kill fail; what they did to the books is what is tested.
+                        // Calls that are in flight during the kill fail. This test checks their effect on the balances.
                     }
 
                     if (Interlocked.Increment(ref answered) > killAfter)
@@ -107,14 +107,14 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
             await KillAndRestartAsync(pair, victim);
             await Task.WhenAll(calls);
 
-            // What the journals say on their own, before the two have spoken: at most the vouchers in flight apart, refunds left aside.
+            // Before the peers reconcile, their journals differ by at most the in-flight vouchers, ignoring refunds.
             var (signedSide, paidSide) = (
                 await PaidPair.RefundsAsync(pair.Payer, "payer", and: "accepted"),
                 await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent")
             );
             Assert.InRange(paidSide - signedSide, 0, Burst * PaidPair.Price);
 
-            await pair.UntilAsync("nothing is in flight or reserved, and the session knows what was given back", async () =>
+            await pair.UntilAsync("no payment is in flight or reserved, and the session has recorded all refunds", async () =>
                 !(await PaidPair.ChannelAsync(pair.Payer, "payer")).InFlight
                 && (await pair.SessionAsync(session))["budget"]! is var budget
                 && budget["reserved"]!.GetValue<decimal>() == 0
@@ -124,17 +124,16 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
             var payee = await PaidPair.ChannelAsync(pair.Payee, "payee");
             var spent = (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>();
             output.WriteLine(
-                $"round {round}: killed the {victim} after {killAfter + 1} answers; "
-                    + $"session spent {spent}, payer's channel {payer.Accepted}, payee accepted {payee.Accepted} and spent {payee.Spent}, "
-                    + $"served {pair.Tool.Served}"
+                $"round {round}: killed the {victim} after {killAfter + 1} responses; session spent {spent}, payer's channel {payer.Accepted}, payee "
+                    + $"accepted {payee.Accepted} and spent {payee.Spent}, served {pair.Tool.Served}"
             );
             Assert.Equal(payee.Spent, payer.Accepted);
             Assert.Equal(payee.Spent - paid, spent);
             Assert.InRange(payee.Accepted - payee.Spent, 0, Burst * PaidPair.Price);
 
-            // What a killed payee had served and told nobody was given back.
+            // A call that the killed payee served but never responded to is refunded.
             var given = spent + await PaidPair.RefundsAsync(pair.Payee, "payee") - refunds;
-            Assert.True((pair.Tool.Served - served) * PaidPair.Price <= given, "Something was served that was not paid.");
+            Assert.True((pair.Tool.Served - served) * PaidPair.Price <= given, "A call was served without payment.");
         }
     }
 

@@ -9,7 +9,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>A payer and a payee as processes of their own, with data directories that outlive them, and a priced tool at the payee.</summary>
+/// <summary>A payer and a payee that run as separate processes, with data directories that survive restarts. The payee offers a paid tool.</summary>
 internal sealed class PaidPair : IAsyncDisposable
 {
     public const decimal Price = 0.001m;
@@ -27,26 +27,26 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public ChildPeer Payer { get; private set; } = null!;
 
-    /// <summary><see cref="Payer"/>, and those of <see cref="AddPayersAsync"/>.</summary>
+    /// <summary>All payers: <see cref="Payer"/> and the peers added by <see cref="AddPayersAsync"/>.</summary>
     public IReadOnlyList<ChildPeer> Payers => [Payer, .. _otherPayers];
 
-    /// <summary>The process that runs the payee; set it when another one has taken over.</summary>
+    /// <summary>The payee's leader process. Set this property after a failover.</summary>
     public ChildPeer Payee { get; set; } = null!;
 
     public string ToolId { get; private set; } = "";
 
-    /// <summary>Between the two, until the payer dials anew; null: nothing is.</summary>
+    /// <summary>The proxy that carries the connection between the peers until the payer redials, or null if there is no proxy.</summary>
     public SilentProxy? Proxy { get; private set; }
 
     /// <summary>The first payee's data directory.</summary>
     public string PayeeData => Path.Combine(_directory.FullName, "payee");
 
-    /// <summary>The payer's data directory, by which its command line finds it.</summary>
+    /// <summary>The payer's data directory, which CLI commands use to locate the payer.</summary>
     public string PayerData => Path.Combine(_directory.FullName, "payer");
 
-    /// <param name="environment">Variables of each side, <c>payer</c> or <c>payee</c>; null: none.</param>
-    /// <param name="payeeProgram">The payee's <c>hyperspace.dll</c>; null: that of this build.</param>
-    /// <param name="hasProxy">Whether there is a <see cref="Proxy"/>.</param>
+    /// <param name="environment">Returns the environment variables for a side, <c>payer</c> or <c>payee</c>. Null sets no variables.</param>
+    /// <param name="payeeProgram">The path of the payee's <c>hyperspace.dll</c>, or null to use the current build.</param>
+    /// <param name="hasProxy">Whether to connect the peers through a <see cref="Proxy"/>.</param>
     public static async Task<PaidPair> StartAsync(
         Func<string, IReadOnlyDictionary<string, string>>? environment = null,
         string? payeeProgram = null,
@@ -62,7 +62,7 @@ internal sealed class PaidPair : IAsyncDisposable
         return pair;
     }
 
-    /// <summary>Has a peer sell <see cref="Tool"/>, and returns its id there.</summary>
+    /// <summary>Registers <see cref="Tool"/> as a paid tool on a peer and returns the tool ID.</summary>
     public async Task<string> OfferAsync(ChildPeer seller)
     {
         var registered = await seller.Api.CallAsync(
@@ -80,7 +80,7 @@ internal sealed class PaidPair : IAsyncDisposable
         return registered!["toolId"]!.GetValue<string>();
     }
 
-    /// <summary>Further peers that pay, each over a channel of its own.</summary>
+    /// <summary>Starts additional payers, each of which pays over its own channel.</summary>
     public async Task AddPayersAsync(int count)
     {
         for (var i = 0; i < count; i++)
@@ -115,7 +115,7 @@ internal sealed class PaidPair : IAsyncDisposable
             CancellationToken.None
         );
 
-    /// <summary>Starts again who does not run: a test that failed may have left it so.</summary>
+    /// <summary>Restarts any peer that is not running, for example after a failed test.</summary>
     public async Task ReviveAsync()
     {
         if (!Payee.IsRunning)
@@ -155,17 +155,17 @@ internal sealed class PaidPair : IAsyncDisposable
         );
 
     /// <summary>
-    /// Makes a paid call whose answer nobody gets: the payer gives up while the tool runs, and the payee dies as by kill -9 once it has journalled what the
-    /// tool then gave.
+    /// Makes a paid call whose response is never delivered. The payer times out while the tool runs, and the payee is killed immediately after it journals the
+    /// tool's result.
     /// </summary>
     public async Task KillOwingAnswerAsync(string sessionId, int number, string key)
     {
         using var gate = Tool.Close();
 
-        // A process that makes its first payment may need more than any short deadline to reach the tool. With its key, the call is paid once all the same.
+        // A process's first payment may take longer than a short deadline to reach the tool. The idempotency key ensures that retries pay only once.
         for (var timeoutMs = 1_000; !gate.IsReached; timeoutMs *= 2)
         {
-            Assert.True(timeoutMs < 60_000, "The call does not reach the tool.");
+            Assert.True(timeoutMs < 60_000, "The call did not reach the tool.");
             await GiveUpAsync(InvokeAsync(sessionId, number, timeoutMs, key: key));
         }
 
@@ -175,7 +175,7 @@ internal sealed class PaidPair : IAsyncDisposable
         Assert.Equal(137, await Payee.ExitedAsync(timeout.Token));
     }
 
-    /// <summary>Waits until a call has ended without its answer.</summary>
+    /// <summary>Waits for a call to fail or time out.</summary>
     public static async Task GiveUpAsync(Task<JsonNode?> call)
     {
         try
@@ -184,21 +184,21 @@ internal sealed class PaidPair : IAsyncDisposable
         }
         catch (CommandException)
         {
-            // Whether the payment counts was not known yet.
+            // The outcome of the payment is not known yet.
         }
     }
 
-    /// <summary>The answer to a call that is made again with its key, as soon as there is one.</summary>
+    /// <summary>Retries a call with its idempotency key until there is a response, and returns the response.</summary>
     public async Task<JsonNode> RepeatAsync(string sessionId, int number, string key)
     {
         JsonNode? answer = null;
-        await UntilAsync("the repeated call is answered", async () => (answer = await InvokeAsync(sessionId, number, key: key)) is not null);
+        await UntilAsync("the retried call returns a response", async () => (answer = await InvokeAsync(sessionId, number, key: key)) is not null);
         return answer!;
     }
 
     public async Task<JsonNode> SessionAsync(string sessionId) => (await Payer.Api.CallAsync("state.get", new JsonObject { ["sessionId"] = sessionId }))!;
 
-    /// <summary>Sums over all channels of a side: highest accepted, spent on requests, vouchers in flight.</summary>
+    /// <summary>Returns the total accepted and spent amounts over all channels of one side, and whether any voucher is in flight.</summary>
     public static async Task<(decimal Accepted, decimal Spent, bool InFlight)> ChannelAsync(ChildPeer peer, string side)
     {
         var channels = (await peer.Api.CallAsync("micropayments.channel.list"))!.AsArray().Where(c => c!["side"]!.GetValue<string>() == side).ToList();
@@ -209,7 +209,9 @@ internal sealed class PaidPair : IAsyncDisposable
         );
     }
 
-    /// <summary>What was given back of failed calls, as a side knows; with another field, the sum of both at one moment.</summary>
+    /// <summary>
+    /// Returns the total refunds for failed calls that one side has recorded. If a second field is named, adds that field's value from the same snapshot.
+    /// </summary>
     public static async Task<decimal> RefundsAsync(ChildPeer peer, string side, string? and = null) =>
         (await peer.Api.CallAsync("micropayments.channel.list"))!
             .AsArray()
@@ -238,7 +240,7 @@ internal sealed class PaidPair : IAsyncDisposable
 
     private IReadOnlyDictionary<string, string> EnvironmentOf(string side) => _environment?.Invoke(side) ?? new Dictionary<string, string>();
 
-    /// <summary>One of loopback that was free just now, for a listener that is to be found again after a restart.</summary>
+    /// <summary>Returns a currently free loopback port, for a listener that must keep its address across restarts.</summary>
     public static int FreePort()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

@@ -1,11 +1,13 @@
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>One pair for many tests, as starting two processes takes longer than most of them: who survives a test is in the next one.</summary>
+/// <summary>
+/// Shares one pair between many tests, because starting two processes takes longer than most tests. A process that survives a test is reused by the next test.
+/// </summary>
 public sealed class PaidPairFixture : IAsyncLifetime
 {
     internal PaidPair Value { get; private set; } = null!;
 
-    /// <summary>The pair, of which both run.</summary>
+    /// <summary>Returns the pair after ensuring that both peers are running.</summary>
     internal async Task<PaidPair> ReadyAsync()
     {
         await Value.ReviveAsync();
@@ -17,7 +19,7 @@ public sealed class PaidPairFixture : IAsyncLifetime
     public async Task DisposeAsync() => await Value.DisposeAsync();
 }
 
-/// <summary>Tests that look only at what they themselves have paid, and leave both peers running: they share a pair.</summary>
+/// <summary>The collection of tests that share one pair. These tests must check only their own payments and leave both peers running.</summary>
 [CollectionDefinition(Name)]
 public sealed class PaidPairCollection : ICollectionFixture<PaidPairFixture>
 {

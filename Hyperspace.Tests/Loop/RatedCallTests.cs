@@ -10,7 +10,9 @@ using SimpleBase;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Who paid may rate, over HTTP and between two processes: with the payee's receipt, once for each payment, and nobody else.</summary>
+/// <summary>
+/// Tests ratings over HTTP between two processes. Only the payer can rate a payment, using the payee's receipt, and each payment counts once.
+/// </summary>
 public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<PaidPairFixture>
 {
     private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
@@ -24,7 +26,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         var receipt = (await _pair.InvokeAsync(session, 1))!["receipt"]!;
         var requestId = receipt["requestId"]!.GetValue<string>();
 
-        // Rated by itself, once a minute: the call went well.
+        // The payer rates the successful call automatically, once a minute.
         var (first, envelope) = await heard.NextAsync();
         Assert.Equal(
             (_pair.Payee.PeerId, _pair.Payer.PeerId, requestId, 1.0, 1_000UL),
@@ -43,7 +45,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
             Assert.True(next.Entry.Stamp > first.Entry.Stamp);
         }
 
-        // Of four words on one payment the last one counts, and it says why.
+        // Only the last of the four ratings for the payment counts, and the explanation reflects it.
         var explained = await CallAsync("reputation.explain", ("peerId", _pair.Payee.PeerId));
         var ratings = Assert.Single(explained["reasons"]!.AsArray(), reason => reason!["kind"]!.GetValue<string>() == "ratings")!;
         Assert.Equal((0.0, 0.25), (ratings["for"]!.GetValue<double>(), Math.Round(ratings["against"]!.GetValue<double>(), 3)));
@@ -68,7 +70,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         var refusal = await Assert.ThrowsAsync<CommandException>(() => _pair.Payer.Api.CallAsync("reputation.rate", new JsonObject { ["value"] = 1 }));
         Assert.Contains("exactly one", refusal.Message, StringComparison.Ordinal);
 
-        // Without a payment the own word counts here, and is not told to others; the peer may be named by its other spelling.
+        // A rating without a payment counts locally but is not gossiped. The peer ID may be given in its CID form.
         var rated = await RateAsync("peerId", Cid(Stranger), 1);
         Assert.Equal((Stranger, 0), (rated["peers"]![0]!.GetValue<string>(), rated["gossiped"]!.GetValue<int>()));
         Assert.True((await CallAsync("reputation.get", ("peerId", Stranger)))["reputation"]!.GetValue<double>() > 0.5);
@@ -76,13 +78,13 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
 
     private async Task NobodyElseMayUseTheReceiptAsync(byte[] envelope, string requestId)
     {
-        // The payee knows the request; the receipt is the payer's.
+        // The payee knows the request ID, but the receipt belongs to the payer.
         var refusal = await Assert.ThrowsAsync<CommandException>(() =>
             _pair.Payee.Api.CallAsync("reputation.rate", new JsonObject { ["requestId"] = requestId, ["value"] = 1 })
         );
         Assert.Equal(ErrorCodes.InvalidParams, refusal.Code);
 
-        // Neither does a rating pass that a stranger signs with a receipt that it has overheard.
+        // A rating that a third party signs with an intercepted receipt is also rejected.
         var receipt = Rating.Parser.ParseFrom(SignedEnvelope.Open(envelope, DateTimeOffset.UtcNow, out _)!.Payload.Span).Receipt;
         var forged = Ratings.Seal(
             RatingsTests.Who(7),

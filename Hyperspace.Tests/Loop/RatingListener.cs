@@ -7,7 +7,7 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Hears the ratings that reach a peer, over its WebSocket.</summary>
+/// <summary>Subscribes to the ratings that a peer receives, using the peer's WebSocket API.</summary>
 internal sealed class RatingListener : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
@@ -37,7 +37,7 @@ internal sealed class RatingListener : IDisposable
         return listener;
     }
 
-    /// <summary>The next rating, with the envelope that it came in.</summary>
+    /// <summary>Returns the next rating and its envelope.</summary>
     public async Task<(VerifiedRating Rating, byte[] Envelope)> NextAsync()
     {
         var envelope = Convert.FromBase64String((await ReceiveAsync())["params"]!["data"]!.GetValue<string>());

@@ -2,11 +2,11 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>A paid call whose answer was lost because a process died: repeated by its idempotency key it is not paid again.</summary>
+/// <summary>Tests that a paid call whose response was lost in a crash is not paid again when it is retried with its idempotency key.</summary>
 [Collection(PaidPairCollection.Name)]
 public class RepeatedPaymentTests(PaidPairFixture fixture)
 {
-    /// <summary>Where the buyer dies as by kill -9; null: while the tool runs.</summary>
+    /// <summary>The points at which the buyer is killed. Null kills the buyer while the tool runs.</summary>
     public static TheoryData<string?> Points => [.. Thorough.Of<string?[]>([null, "payer.voucher-issued", "payer.reporting", "payer.resolved"], [null])];
 
     [ThoroughTheory]
@@ -28,7 +28,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
             pair.Payer.Kill();
         }
 
-        // Where the payment is only written down later, the first answer may still come.
+        // If the payment is persisted asynchronously, the first response may still arrive.
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         Assert.Equal(137, await pair.Payer.ExitedAsync(timeout.Token));
         await Task.WhenAny(call);
@@ -36,13 +36,13 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
         gate?.Open();
 
         JsonNode? answer = null;
-        await pair.UntilAsync("the repeated call is answered", async () => (answer = await pair.InvokeAsync(session, 1, key: "once")) is not null);
+        await pair.UntilAsync("the retried call returns a response", async () => (answer = await pair.InvokeAsync(session, 1, key: "once")) is not null);
         Assert.Equal((true, $"served {served + 1}"), (answer!["ok"]!.GetValue<bool>(), answer["content"]!.GetValue<string>()));
         Assert.Equal(PaidPair.Price, answer["cost"]!.GetValue<decimal>());
         Assert.Equal(served + 1, pair.Tool.Served);
         Assert.Equal(spent + PaidPair.Price, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
 
-        // What the crash had the trace say is corrected; a step that says that nothing was paid for a first try may stand before it.
+        // The trace step left by the crash is corrected. An unpaid step for the first attempt may precede it.
         var view = await pair.SessionAsync(session);
         Assert.Equal((PaidPair.Price, 0m), (view["budget"]!["spent"]!.GetValue<decimal>(), view["budget"]!["reserved"]!.GetValue<decimal>()));
         var step = Assert.Single(view["trace"]!.AsArray(), s => s!["cost"]!.GetValue<decimal>() > 0)!;
@@ -68,11 +68,11 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
 
         Assert.Equal(known, (await pair.InvokeAsync(session, 1, key: "known"))!["content"]!.GetValue<string>());
         JsonNode? lost = null;
-        await pair.UntilAsync("the lost call is answered", async () => (lost = await pair.InvokeAsync(session, 2, key: "lost")) is not null);
+        await pair.UntilAsync("the interrupted call returns a response", async () => (lost = await pair.InvokeAsync(session, 2, key: "lost")) is not null);
         Assert.Equal((false, PaidPair.Price), (lost!["ok"]!.GetValue<bool>(), lost["refunded"]!.GetValue<decimal>()));
         Assert.InRange(pair.Tool.Served, served + 1, served + 2);
 
-        // The provider lost the run by its restart, and gives its price back.
+        // The provider lost the run when it restarted, so it refunds the call.
         await pair.UntilAsync("only the call that was served is paid", async () =>
             (await pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>() == PaidPair.Price
         );
@@ -92,17 +92,17 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
         await RestartPayerAsync(pair);
         gate.Open();
 
-        await pair.UntilAsync("the provider has given the price back", async () =>
+        await pair.UntilAsync("the provider has refunded the call", async () =>
             await PaidPair.RefundsAsync(pair.Payee, "payee") == refunds + PaidPair.Price
         );
-        await pair.UntilAsync("the buyer has heard of it", async () => await PaidPair.RefundsAsync(pair.Payer, "payer") >= heard + PaidPair.Price);
+        await pair.UntilAsync("the buyer has recorded the refund", async () => await PaidPair.RefundsAsync(pair.Payer, "payer") >= heard + PaidPair.Price);
     }
 
     private static async Task RestartPayerAsync(PaidPair pair)
     {
         await pair.Payer.DisposeAsync();
         await pair.StartPayerAsync();
-        await pair.UntilAsync("the two are connected", async () =>
+        await pair.UntilAsync("the peers are connected", async () =>
         {
             await pair.Payer.Api.CallAsync("node.connect", new JsonObject { ["multiaddr"] = pair.Payee.Listen });
             return true;

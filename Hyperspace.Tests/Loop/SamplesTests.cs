@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>The samples that the project was announced with, call by call: method names, parameters, and the fields of the answers that they use.</summary>
+/// <summary>Runs the samples from the project's announcement call by call, checking the method names, parameters and response fields that they use.</summary>
 public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPairFixture>
 {
     private readonly PaidPair _pair = fixture.Value;
@@ -44,7 +44,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
         await CallAsync("selfImproving.recordTrajectory", Json("""{"taskType":"code-review"}""", ("steps", session["trace"]!), ("reward", result["score"]!)));
 
         // "Trajectory gossips automatically"
-        await _pair.UntilAsync("the run is at the other peer", async () =>
+        await _pair.UntilAsync("the other peer has received the run", async () =>
             (await CallAsync(_pair.Payee, "selfImproving.query", """{"taskType":"code-review"}"""))
                 .AsArray()
                 .Any(run => run!["peerId"]!.GetValue<string>() == _pair.Payer.PeerId)
@@ -96,7 +96,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
         Assert.Equal(1, (await CallAsync("matrix.feedback", Json("""{"vote":1}""", ("result", results[0]!))))["outcomes"]!.GetValue<int>());
         Assert.Equal(1, (await CallAsync("matrix.feedback", Json("""{"vote":-1}""", ("result", results[2]!))))["outcomes"]!.GetValue<int>());
 
-        // "Feedback gossips to all peers → improves the model": who thinks otherwise has the last become the first, here and at the other peer.
+        // "Feedback gossips to all peers → improves the model": opposite votes move the last result to the top on both peers.
         var last = results[^1]!["id"]!.GetValue<string>();
         for (var i = 0; i < 4; i++)
         {
@@ -135,7 +135,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
     private async Task<JsonNode> FoundAsync(string method, string parameters, Func<JsonNode, bool> isThere)
     {
         JsonNode found = new JsonArray();
-        await _pair.UntilAsync($"{method} finds it", async () => (found = await CallAsync(method, parameters)).AsArray().Count > 0 && isThere(found));
+        await _pair.UntilAsync($"{method} returns the expected result", async () => (found = await CallAsync(method, parameters)).AsArray().Count > 0 && isThere(found));
         return found;
     }
 

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Ratings of streams; a pair of its own, as nobody else's payments may be rated meanwhile.</summary>
+/// <summary>Tests ratings of streams. Uses a dedicated pair so that no other payments are rated concurrently.</summary>
 public sealed class StreamRatingTests : IAsyncLifetime
 {
     private readonly StreamingPair _streaming = new();
@@ -18,7 +18,7 @@ public sealed class StreamRatingTests : IAsyncLifetime
         var session = await _streaming.Pair.BeginAsync(1m);
         var whole = await _streaming.StreamAsync(session, tokens: 501, ahead: 64, perVoucher: 32, maxCost: 0.1m);
 
-        // Rated by itself, once a minute.
+        // The payer rates the stream automatically, once a minute.
         var (rating, _) = await heard.NextAsync();
         Assert.Equal(
             (RequestOf(whole), 752UL, 1.0, _streaming.Pair.Payee.PeerId),

@@ -3,7 +3,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Two peer processes and a tool that streams: paid by the token, ahead of what comes, and counted alike on both sides.</summary>
+/// <summary>Tests a streaming tool between two peer processes. Tokens are paid for in advance, and both sides must record the same cost.</summary>
 public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<StreamingPair>
 {
     private readonly PaidPair _pair = streaming.Pair;
@@ -38,11 +38,11 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
         Assert.False(result["ok"]!.GetValue<bool>());
         Assert.Contains("BUDGET_EXCEEDED", result["error"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal((100, 0.00015m), (result["tokens"]!.GetValue<int>(), result["cost"]!.GetValue<decimal>()));
-        // What the sockets' buffers hold is sent; the rest of a gigabyte is not.
+        // The tool sends only enough to fill the socket buffers, not the full gigabyte.
         Assert.InRange(streaming.Tool.SentOf(Endless), 100, 100_000);
         Assert.Equal(0.00015m, (await _pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>());
 
-        // What the channel has is free for the next payment.
+        // The channel's remaining balance is available for the next payment.
         Assert.True((await streaming.StreamAsync(session, 10, 64, 32, 0.1m))["ok"]!.GetValue<bool>());
     }
 
@@ -55,7 +55,7 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
         var result = await streaming.StreamAsync(session, tokens: 100, ahead: 64, perVoucher: 32, maxCost: 0.1m, cutAfter: cutAfter);
         Assert.False(result["ok"]!.GetValue<bool>());
 
-        // What was on its way from the tool when it broke has not come.
+        // Tokens that were in transit from the tool when the stream broke are not received.
         var tokens = result["tokens"]!.GetValue<int>();
         Assert.InRange(tokens, 0, cutAfter);
         var cost = Math.Ceiling(tokens * 1.5m) / 1_000_000;
@@ -77,7 +77,7 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
         await streaming.OfferAsync("tell-dearer", perTokens: 1);
         var refused = await Assert.ThrowsAsync<CommandException>(() => streaming.StreamAsync(session, 10, 20, 10, 0.1m, ("toolId", id)));
         Assert.Equal("PRICE_CHANGED", refused.Code);
-        Assert.Contains("0.000003 USDC per token now; it was 0.000003 USDC per 2 tokens", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("now costs 0.000003 USDC per token, but its last quoted or paid price was 0.000003 USDC per 2 tokens", refused.Message, StringComparison.Ordinal);
         refused = await Assert.ThrowsAsync<CommandException>(() => streaming.StreamAsync(session, 10, 20, 10, 0.1m, ("toolId", id), ("maxPrice", 0.000003m)));
         Assert.Equal("INVALID_PARAMS", refused.Code);
         Assert.Equal(0.000015m, (await _pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>());
@@ -101,19 +101,19 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
         }
         catch (CommandException)
         {
-            // PAYMENT_PENDING: the payee could not be asked in time; it is, until it answers.
+            // PAYMENT_PENDING: the status query to the payee timed out. The payer retries until the payee responds.
         }
 
-        await _pair.UntilAsync("the session knows what it cost", async () =>
+        await _pair.UntilAsync("the session has recorded the cost of the stream", async () =>
             (await _pair.SessionAsync(session))["budget"]!["reserved"]!.GetValue<decimal>() == 0
         );
         Assert.Equal(await SpentAsync() - before, (await _pair.SessionAsync(session))["budget"]!["spent"]!.GetValue<decimal>());
 
-        // Its receipts came with the vouchers: it can be rated for what it left undone.
+        // Receipts were issued with the vouchers, so the provider can be rated for the incomplete stream.
         var rated = await _pair.Payer.Api.CallAsync("reputation.rate", new JsonObject { ["sessionId"] = session, ["value"] = -1 });
         Assert.Equal((_pair.Payee.PeerId, 1), (rated!["peers"]![0]!.GetValue<string>(), rated["gossiped"]!.GetValue<int>()));
     }
 
-    /// <summary>Over all tests so far, as the payee counts.</summary>
+    /// <summary>Returns the amount that the payee has recorded as spent, across all tests so far.</summary>
     private async Task<decimal> SpentAsync() => (await PaidPair.ChannelAsync(_pair.Payee, "payee")).Spent;
 }

@@ -2,12 +2,12 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>A pair of which the payee offers a tool that streams, for 0.000003 USDC per 2 tokens; one for all tests of a class.</summary>
+/// <summary>A pair whose payee offers a streaming tool for 0.000003 USDC per 2 tokens. All tests in a class share one instance.</summary>
 public sealed class StreamingPair : IAsyncLifetime
 {
     private string _toolId = "";
 
-    /// <summary>Whether its <see cref="PaidPair.Proxy"/> is there.</summary>
+    /// <summary>Whether the peers connect through <see cref="PaidPair.Proxy"/>.</summary>
     internal bool HasProxy { get; init; }
 
     internal PaidPair Pair { get; private set; } = null!;
@@ -28,7 +28,7 @@ public sealed class StreamingPair : IAsyncLifetime
         await Tool.DisposeAsync();
     }
 
-    /// <summary>Offers the tool under a name, or changes what it costs; returns its id.</summary>
+    /// <summary>Registers the tool under a name, or updates its price, and returns the tool ID.</summary>
     internal async Task<string> OfferAsync(string name, int perTokens) =>
         (
             await Pair.Payee.Api.CallAsync(
@@ -46,7 +46,7 @@ public sealed class StreamingPair : IAsyncLifetime
             )
         )!["toolId"]!.GetValue<string>();
 
-    /// <summary>Returns when the payer has seen the tool and its price.</summary>
+    /// <summary>Waits until the payer has discovered the tool and its price.</summary>
     internal Task UntilFoundAsync(string name) =>
         Pair.UntilAsync("the payer finds the tool", async () =>
             (await Pair.Payer.Api.CallAsync("tool.discover", new JsonObject { ["capabilities"] = new JsonArray("tell") }))!
@@ -54,7 +54,7 @@ public sealed class StreamingPair : IAsyncLifetime
                 .Any(tool => tool!["name"]!.GetValue<string>() == name)
         );
 
-    /// <summary>Buys so many tokens in a session of the payer.</summary>
+    /// <summary>Streams the given number of tokens in one of the payer's sessions.</summary>
     internal Task<JsonNode> StreamAsync(string session, int tokens, int ahead, int perVoucher, decimal maxCost, int padding = 0, int cutAfter = -1) =>
         StreamAsync(
             session,
@@ -73,7 +73,7 @@ public sealed class StreamingPair : IAsyncLifetime
             )
         );
 
-    /// <summary>As above, with other parameters of <c>tool.stream</c> than usual.</summary>
+    /// <summary>Streams tokens, adding or overriding parameters of <c>tool.stream</c>.</summary>
     internal async Task<JsonNode> StreamAsync(
         string session,
         int tokens,

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>A tool behind HTTP on loopback that streams as many tokens as it is asked for, as server-sent events.</summary>
+/// <summary>An HTTP tool on loopback that streams the requested number of tokens as server-sent events.</summary>
 internal sealed class StreamingTool : IAsyncDisposable
 {
     private WebApplication _app = null!;
@@ -17,13 +17,13 @@ internal sealed class StreamingTool : IAsyncDisposable
 
     public Uri Url => new(_app.Urls.First());
 
-    /// <summary>Tokens that left it, over all streams that were to have so many.</summary>
+    /// <summary>Returns the total number of tokens sent by all streams that requested the given length.</summary>
     public long SentOf(int tokens) => _sent.GetValueOrDefault(tokens);
 
-    /// <summary>Ends when nobody wants a stream any more that was held back.</summary>
+    /// <summary>A task that completes when the client cancels a paused stream.</summary>
     public Task GivenUp => _givenUp.Task;
 
-    /// <summary>Holds streams back at the token that they name in <c>holdAt</c>, until the gate is opened.</summary>
+    /// <summary>Pauses each stream at the token given by its <c>holdAt</c> parameter until the returned gate is opened.</summary>
     public CountingTool.Gate Close() => _gate = new CountingTool.Gate();
 
     public static async Task<StreamingTool> StartAsync()
@@ -46,7 +46,7 @@ internal sealed class StreamingTool : IAsyncDisposable
                         await tool._gate!.PassAsync().WaitAsync(context.RequestAborted);
                     }
 
-                    // A write to a connection that is gone succeeds until the abort is told; its flush says that nobody reads.
+                    // Writes to a closed connection succeed until the abort is signaled, but the flush result shows that the reader is gone.
                     var token = Encoding.UTF8.GetBytes($"data: t{i} {new string('.', wanted.Padding)}\n\n");
                     if ((await context.Response.BodyWriter.WriteAsync(token, context.RequestAborted)).IsCompleted)
                     {
@@ -63,6 +63,6 @@ internal sealed class StreamingTool : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
-    /// <summary>The parameters.</summary>
+    /// <summary>The tool's request parameters.</summary>
     internal sealed record Wanted(int Tokens, int Padding, int CutAfter = -1, int HoldAt = -1);
 }

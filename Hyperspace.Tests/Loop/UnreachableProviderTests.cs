@@ -13,7 +13,7 @@ public class UnreachableProviderTests(PaidPairFixture fixture)
         var (session, before) = (await pair.BeginAsync(1), await PaidAsync(pair));
         await pair.InvokeAsync(session, 1);
         pair.Payee.Kill();
-        await pair.UntilAsync("the payer has noticed", async () => (await pair.Payer.Api.CallAsync("node.peers"))!.AsArray().Count == 0);
+        await pair.UntilAsync("the payer has detected the disconnect", async () => (await pair.Payer.Api.CallAsync("node.peers"))!.AsArray().Count == 0);
         for (var i = 2; i < 5; i++)
         {
             Assert.Equal("PEER_UNREACHABLE", (await Assert.ThrowsAsync<CommandException>(() => pair.InvokeAsync(session, i))).Code);
@@ -28,11 +28,11 @@ public class UnreachableProviderTests(PaidPairFixture fixture)
         Assert.Equal(1, (await Cli.RunAsync(null, named)).ExitCode);
 
         await pair.StartPayeeAsync();
-        await pair.UntilAsync("the payee is back", async () => (await pair.Payer.Api.CallAsync("node.peers"))!.AsArray().Count > 0);
+        await pair.UntilAsync("the payee has reconnected", async () => (await pair.Payer.Api.CallAsync("node.peers"))!.AsArray().Count > 0);
 
-        // Repeated, it arrives now, unless the payee has been asked after it before and has voided it.
+        // The retry now succeeds, unless an earlier status query caused the payee to void the request.
         var hasArrived = false;
-        await pair.UntilAsync("it is known what became of the payment by hand", async () =>
+        await pair.UntilAsync("the outcome of the manual payment is known", async () =>
         {
             var again = await Cli.RunAsync(null, named);
             hasArrived = again.ExitCode == 0;
@@ -43,6 +43,6 @@ public class UnreachableProviderTests(PaidPairFixture fixture)
         Assert.Equal(before + (2 * PaidPair.Price) + (hasArrived ? 0.002m : 0.001m), await PaidAsync(pair));
     }
 
-    // Failed calls of the test before may be given back meanwhile.
+    // Includes refunds, because failed calls from the previous test may be refunded concurrently.
     private static Task<decimal> PaidAsync(PaidPair pair) => PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent");
 }

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>What the reputation is told of the matrix's authors, and when.</summary>
+/// <summary>Tests the content and timing of the reports on matrix authors that are sent to the reputation actor.</summary>
 public class AuthorComparisonActorTests : PatientTestKit
 {
     private static readonly IReadOnlyList<Replay> Own = [new("author", 3, 1)];

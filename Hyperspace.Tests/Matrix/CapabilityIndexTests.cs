@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>What capabilities say of themselves: found by words and by spelling, forgotten in time, kept in the file.</summary>
+/// <summary>Tests the index of capability descriptions: keyword search, fuzzy search, expiry and persistence.</summary>
 public sealed class CapabilityIndexTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("hyperspace-test-").FullName;
@@ -28,7 +28,8 @@ public sealed class CapabilityIndexTests : IDisposable
         var index = new CapabilityIndex(store);
         for (var i = 0; i < 6600; i++)
         {
-            // 3 are kindly, 300 are quick, 1,650 translate; none of the kindly and few of the quick do.
+            // // 3 descriptions contain "kindly", about 300 "quick" and 1,650 "translate". Only one has both "quick" and "translate", and none has both
+            // "kindly" and "translate".
             index.Put(
                 Of($"p/{i}", $"n{i}", (i % 2200 == 1 ? "kindly " : "") + (i % 22 == 3 || i == 4 ? "quick " : "") + (i % 4 == 0 ? "translate" : "cook")),
                 100
@@ -44,7 +45,7 @@ public sealed class CapabilityIndexTests : IDisposable
         Assert.Equal("p/4", quick[0].Capability);
         Assert.All(quick, hit => Assert.Contains("quick", index.Find(hit.Capability)!.Description, StringComparison.Ordinal));
 
-        // What nearly all have finds only where nothing else does.
+        // // A word that most descriptions contain adds hits only if no other word matches.
         Assert.DoesNotContain(index.Lexical("kindly cook translate").Skip(3), hit => index.Find(hit.Capability)!.Description == "cook");
         Assert.Equal(CapabilityIndex.MaxHits, index.Lexical("cook").Count);
     }
@@ -133,7 +134,7 @@ public sealed class CapabilityIndexTests : IDisposable
         Assert.Equal(8, index.Count);
         Assert.Equal((3, 3, 2), (index.OfPeer("mallory").Count, index.OfPeer("trudy").Count, index.OfPeer("bob").Count));
 
-        // Those that gave way come again with each record, and stay out.
+        // // Evicted capabilities are offered again with each record, but are not readmitted.
         Assert.Equal([true, true, true, false], Ids("mallory", 4).Select(Put));
         Assert.All(Ids("me", 6), id => Assert.True(Put(id)));
         Assert.Equal(Ids("me", 6), index.OfPeer("me"));
@@ -141,7 +142,7 @@ public sealed class CapabilityIndexTests : IDisposable
         index.Remove("me/0");
         Assert.True(Put("bob/9"));
 
-        // After a restart they have what they had.
+        // // After a restart, each provider has the same entries.
         var loaded = new CapabilityIndex(store, "me", capacity: 8);
         Assert.Equal(index.Ids.Order(StringComparer.Ordinal), loaded.Ids.Order(StringComparer.Ordinal));
         Assert.True(loaded.Put(Of("me/0", "0", "Cooks.") with { PeerId = "me" }, 100));

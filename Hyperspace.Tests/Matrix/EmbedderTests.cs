@@ -10,7 +10,7 @@ using Hyperspace.Tests.Embedding;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>An embedder finds what shares no word with the query; without its answers the other rankers go on.</summary>
+/// <summary>Tests that the embedder finds capabilities that share no word with the query, and that the other rankers still work when it fails.</summary>
 public class EmbedderTests
 {
     private static readonly string Provider = KeyPair.FromSeed([.. Enumerable.Repeat((byte)78, 32)]).PeerId.ToString();
@@ -31,7 +31,7 @@ public class EmbedderTests
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         var hits = await Eventually.SeenAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal("umbrella", hits[0].Capability.Name);
-        Assert.Contains("embedder", hits[0].Why, StringComparison.Ordinal);
+        Assert.Contains("semantically similar", hits[0].Why, StringComparison.Ordinal);
         Assert.Equal("umbrella", (await alice.SearchAsync("i, jane@example.com, am wet"))[0].Capability.Name);
         Assert.DoesNotContain(sent, text => text.Contains('@', StringComparison.Ordinal));
         stub.Fails = true;

@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>What one peer learns, every peer knows; also who comes late, and after a restart.</summary>
+/// <summary>Tests that outcomes learned by one peer reach all peers, including late joiners, and survive a restart.</summary>
 public class MatrixActorTests
 {
     private const string Query = "will it rain tomorrow in Lisbon?";
@@ -32,7 +32,7 @@ public class MatrixActorTests
         var hit = (await alice.SearchAsync(Query))[0];
         Assert.Equal(Sky.Id, hit.Capability.Id);
         Assert.InRange(hit.Score, 0.000001, 1);
-        Assert.Contains("served", hit.Why, StringComparison.Ordinal);
+        Assert.Contains("on similar queries", hit.Why, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public class MatrixActorTests
 
         await EventuallyFirst(bob, Query, Sky.Id);
 
-        // Carol hears no gossip at all, and knows only bob's copy of what alice signed.
+        // // Carol receives no gossip and can only sync the envelopes that Alice signed.
         await using var carol = await mesh.JoinAsync(3, receivesGossip: false, isConnected: true);
         Offer(carol);
         await EventuallyFirst(carol, Query, Sky.Id);
@@ -89,7 +89,7 @@ public class MatrixActorTests
         var vote = MatrixGossip.ReadVotes(SignedEnvelope.Open(published.Single().Data, DateTimeOffset.UtcNow, out _)!)!.Votes.Single();
         Assert.Equal("send the weather to [redacted:email]", vote.Query);
 
-        // What the placeholders make too long is refused, not cut.
+        // // A query that exceeds the limit after redaction is rejected instead of truncated.
         var many = string.Concat(Enumerable.Repeat("a@b.co ", MatrixGossip.MaxQuery / 7));
         Assert.Equal(ErrorCodes.InvalidParams, (await alice.Ask<Refusal>(new MatrixCommands.Feedback(Sky.Id, many, 1))).Code);
     }
@@ -125,7 +125,7 @@ public class MatrixActorTests
             Assert.Equal(favourite, (await alice.SearchAsync(Query))[0].Capability.Id);
         }
 
-        // Votes are published in their order: one on another's capability shows that none on an own one was.
+        // // Votes are published in order. If this vote is the first to be published, none of the votes on local capabilities was.
         await alice.Ask<MatrixVoteTaken>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
         var published = await Eventually.SeenAsync(
             () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
@@ -168,5 +168,5 @@ public class MatrixActorTests
     }
 
     private static Task EventuallyFirst(MatrixMesh.Peer peer, string query, string id) =>
-        Eventually.SeenAsync(() => peer.SearchAsync(query), hits => hits.Count > 0 && hits[0].Capability.Id == id, what: $"{id} comes first");
+        Eventually.SeenAsync(() => peer.SearchAsync(query), hits => hits.Count > 0 && hits[0].Capability.Id == id, what: $"{id} is ranked first");
 }

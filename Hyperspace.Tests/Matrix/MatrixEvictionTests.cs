@@ -5,7 +5,7 @@ using Hyperspace.Tests.Reputation;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>Who finds room, and how much anybody can take.</summary>
+/// <summary>Tests which authors the matrix admits and how much capacity each can use.</summary>
 public sealed class MatrixEvictionTests
 {
     private const string Self = "me";

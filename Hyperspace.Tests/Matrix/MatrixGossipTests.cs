@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>What is taken on the topics of the matrix, and what is not, however well it is signed.</summary>
+/// <summary>Tests the validation of messages on the matrix topics. A valid signature alone is not sufficient.</summary>
 public sealed class MatrixGossipTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
@@ -212,7 +212,7 @@ public sealed class MatrixGossipTests
         return vote;
     }
 
-    // Five outcomes, three good.
+    // // Creates sums for five outcomes, three of them successful.
     private static MatrixSums Sums(Action<MatrixSums>? change = null)
     {
         var sums = new MatrixSums
@@ -251,7 +251,7 @@ public sealed class MatrixGossipTests
         return bytes;
     }
 
-    // A field that nobody knows fills it: all else keeps the rules.
+    // // Pads the payload with an unknown field, so that only the size limit is violated.
     private static byte[] Padded(SignedEnvelope small)
     {
         var padding = new MatrixVotes { Votes = { new MatrixVote { Query = new string('q', MatrixGossip.MaxBytes) } } }.ToByteArray();

@@ -19,16 +19,18 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>Matrices of several peers on the real engine, joined without sockets: gossip that passes the topics' validators, and direct calls.</summary>
+/// <summary>
+/// Runs the matrix of several peers on the real engine, connected without sockets. Supports RPC calls and gossip, which is checked by the topic validators.
+/// </summary>
 internal sealed class MatrixMesh
 {
     private readonly LoopbackNetwork _network = new();
     private readonly ConcurrentBag<Peer> _peers = [];
 
-    /// <summary>All that was gossiped and that the validators let through, by topic.</summary>
+    /// <summary>All gossip messages that passed validation, with their topics.</summary>
     public ConcurrentBag<(string Topic, byte[] Data)> Published { get; } = [];
 
-    /// <summary>Starts a peer; one that is connected can compare with those that are, too, and what it missed comes that way.</summary>
+    /// <summary>Starts a peer. If <paramref name="isConnected"/> is true, connects it to the existing peers so that it can sync missed data.</summary>
     public async Task<Peer> JoinAsync(int author, bool receivesGossip = true, bool isConnected = false, IEmbeddingModel? embedder = null)
     {
         var peer = new Peer(this, author, _network) { ReceivesGossip = receivesGossip, Embedder = embedder };

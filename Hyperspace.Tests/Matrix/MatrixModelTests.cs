@@ -7,14 +7,14 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>What was learnt converges: any order, duplication and partition of the same records gives the same bytes.</summary>
+/// <summary>Tests that the model converges: any order, duplication and partition of the same records produces the same bytes.</summary>
 public class MatrixModelTests
 {
     private static readonly string[] Authors = ["alice", "bob", "carol"];
     private static readonly string[] Capabilities = ["dora/search", "dora/weather", "emil/skill/cook"];
     private static readonly string[] Queries = ["find papers on physics", "will it rain in Paris", "cook a soup of onions", "papers about rain"];
 
-    /// <summary>What a peer says: votes in their order, and a delta at the end.</summary>
+    /// <summary>One outcome from an author, which can be delivered either as an ordered vote or as a delta of cumulative sums.</summary>
     private sealed record Statement(string Author, string Capability, ulong Ordinal, uint[] Terms, bool Good, OutcomeSums Sums);
 
     private static List<Statement> Say(IEnumerable<(int Author, int Capability, int Query, bool Good)> outcomes)

@@ -12,8 +12,8 @@ using Hyperspace.Libp2p.Keys;
 namespace Hyperspace.Tests.Matrix;
 
 /// <summary>
-/// Deltas and votes as they come from the mesh: any order, duplication and partition of them leaves the same sums and the same
-/// envelopes, also from authors that say two things; and what anybody can send is bounded.
+/// Tests the handling of gossiped deltas and votes. Any order, duplication and partition must produce the same sums and envelopes, even if an author
+/// equivocates. The data stored per author must be bounded.
 /// </summary>
 public sealed class MatrixStateTests
 {
@@ -23,13 +23,13 @@ public sealed class MatrixStateTests
     private static readonly OutcomeSums Good = OutcomeSums.Empty.With([7], good: true);
     private static ulong _ticks;
 
-    /// <summary>What is on the mesh: an envelope of one delta, or a vote.</summary>
+    /// <summary>A gossiped message: either a delta envelope or a vote.</summary>
     private sealed record Statement(SignedEnvelope? Delta, string Author, MatrixVote? Vote);
 
     [ThoroughProperty(100)]
     public Property Any_order_of_the_same_deltas_leaves_the_same_sums_and_envelopes_whatever_was_voted()
     {
-        // Few outcomes and terms, so that many sums are of as many outcomes, and many are the very same.
+        // // Use few outcomes and terms, so that many sums have the same outcome count and many are identical.
         var sums = from capability in Gen.Choose(0, 2) from outcomes in Gen.Choose(1, 3) from good in Gen.Choose(0, 1) select (capability, outcomes, good);
         var said =
             from author in Gen.Choose(0, 1)
@@ -47,7 +47,7 @@ public sealed class MatrixStateTests
                 s.isVote ? Vote(s.author, s.Item3[0].capability, (ulong)s.Item3[0].outcomes, s.Item3[0].good > 0) : Delta(s.author, s.Item3)
             );
 
-            // At last each author says all that it has voted: until then votes may have been heard by some only.
+            // // Finally, each author publishes a delta that covers all its votes. Until then, only some peers may have received the votes.
             var last = Enumerable.Range(0, 2).Select(a => Delta(a, [.. Enumerable.Range(0, 3).Select(c => (c, 4, 1))])).ToList();
             using var one = Replay(all, last, history.first);
             using var other = Replay(all.Where(s => s.Delta is not null).ToList(), last, history.second);
@@ -129,7 +129,7 @@ public sealed class MatrixStateTests
             Assert.True(ascending.Rejected.Contains(MatrixProofs.KeyOf(d.Delta!)) && descending.Rejected.Contains(MatrixProofs.KeyOf(d.Delta!)))
         );
 
-        // No vote displaces what is proven.
+        // // A vote cannot evict sums that are backed by a signed envelope.
         Assert.Equal(
             VoteResult.Refused,
             descending.ApplyVote(
@@ -256,7 +256,7 @@ public sealed class MatrixStateTests
         return state;
     }
 
-    // A newcomer that is given all envelopes.
+    // // Creates the state of a new peer that has synced all envelopes.
     private static MatrixState Synced(MatrixState from)
     {
         var state = New();

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Matrix.Search;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>Ranking by use, at the weights of the authors, and judging authors by own outcomes.</summary>
+/// <summary>Tests ranking by outcomes, weighted by author, and the rating of authors against local outcomes.</summary>
 public class OutcomeRankerTests
 {
     private static readonly uint[] Rain = MatrixTerms.Of("will it rain tomorrow in Lisbon");
@@ -146,7 +146,7 @@ public class OutcomeRankerTests
             }
         }
 
-        // 32 good ones of its own and, of the others, half of 64.
+        // // 32 successful local outcomes, plus the other authors' outcomes capped at 64, half of them successful.
         var (score, length) = (new OutcomeRanker(model, "me", _ => 1).Rank(Rain)[0].Score, Math.Sqrt(64));
         var words = Math.Sqrt(Rain.Length);
         var expected = (Math.Sqrt(64) / ((words * length) + 24)) - (0.25 * Math.Sqrt(32) / ((words * Math.Sqrt(32)) + 24));
@@ -171,7 +171,7 @@ public class OutcomeRankerTests
 
         Assert.InRange(leg.Rarity(5), before / 6, before);
 
-        // The order of what was told leaves no trace, and neither does what was forgotten.
+        // // Rarity depends neither on the order of records nor on forgotten authors.
         Assert.Equal(new OutcomeRanker(model, "me", _ => 1).Rarity(5), leg.Rarity(5));
         model.Forget("mallory");
         Assert.Equal(before, leg.Rarity(5));

@@ -7,7 +7,7 @@ using Hyperspace.Tests.Reputation;
 
 namespace Hyperspace.Tests.Matrix;
 
-/// <summary>Which outcomes help to choose the mixture, and when each mixture is asked.</summary>
+/// <summary>Tests which outcomes are used to select the ranker mixture, and when the mixtures are evaluated.</summary>
 public sealed class ValidationTests
 {
     private const string Self = "me";
@@ -23,7 +23,7 @@ public sealed class ValidationTests
         Assert.Equal(1, once.Fusion.Trials);
         Assert.Equal(1, often.Fusion.Trials);
 
-        // The mixtures that trust what was learnt earn no more than the one that knows words only.
+        // // Mixtures that use learned outcomes earn no more credit than the keyword-only mixture.
         Assert.Equal(once.Fusion.Credits.AsEnumerable(), often.Fusion.Credits);
         Assert.Equal(6UL, often.Model.Find(Self, "p/sky").Outcomes);
     }

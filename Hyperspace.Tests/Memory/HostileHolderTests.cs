@@ -20,7 +20,9 @@ public class HostileHolderTests
         Assert.Equal(["The ferry leaves at noon."], await mesh.Members[2].RecallAsync("ferry"));
     }
 
-    /// <summary>Each says that it has the best note, leaves the note out, and gives no more answer until all have been asked for theirs.</summary>
+    /// <summary>
+    /// Each replica claims to have the best note but omits its content. It then stalls until every replica has received the follow-up request.
+    /// </summary>
     [Fact]
     public async Task Holders_that_left_notes_out_are_asked_for_them_together()
     {
@@ -72,7 +74,7 @@ public class HostileHolderTests
         Assert.Equal(isNote, MemoryRecord.Open(envelope.Bytes, out _) is not null);
     }
 
-    // As many perfect candidates as an answer has room for, none of which exists.
+    // // Fills the response with the maximum number of perfectly matching candidates, none of which exists.
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> MakeUp(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await Task.CompletedTask;

@@ -3,7 +3,9 @@ using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>Any peer may die by kill -9 right after a note was acknowledged. The benchmark <c>memory --only kill</c> does it many times.</summary>
+/// <summary>
+/// Tests that an acknowledged note survives an immediate kill -9 of any peer. The <c>memory --only kill</c> benchmark repeats this scenario many times.
+/// </summary>
 public sealed class KilledHolderTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-killed-holder-");
@@ -38,7 +40,7 @@ public sealed class KilledHolderTests : IAsyncLifetime
         await Eventually.TrueAsync(
             async () => (await Task.WhenAll(_peers.Select(peer => peer.Api.CallAsync("memory.status")))).All(s => s!["holders"]!.GetValue<int>() == 4),
             60,
-            "all peers know all holders"
+            "every peer has discovered all replica peers"
         );
         var stored = await Task.WhenAll(
             Enumerable

@@ -22,7 +22,7 @@ public sealed class MembershipTests : IDisposable
         uptime = uptime.After(TimeSpan.FromHours(1), isPresent: true);
         Assert.True(uptime.IsProven(wasProven: false));
 
-        // A night away of a week.
+        // // The peer is offline for one night in a week.
         uptime = uptime.After(TimeSpan.FromDays(6), isPresent: true).After(TimeSpan.FromHours(12), isPresent: false);
         Assert.True(uptime.IsProven(wasProven: false));
         uptime = uptime.After(TimeSpan.FromHours(30), isPresent: false);
@@ -44,7 +44,7 @@ public sealed class MembershipTests : IDisposable
             Assert.InRange(whole.Present, TimeSpan.Zero, whole.Watched);
         }
 
-        // What fades within a step of four hours: at most a hundredth.
+        // // Decay within a step of up to four hours changes the share by at most 0.01.
         Assert.Equal(whole.Share, halves.Share, 0.01);
     }
 
@@ -87,7 +87,7 @@ public sealed class MembershipTests : IDisposable
         var now = MemoryPeer.Now;
         var uptimes = Uptimes.Empty.Resumed(self, now, MaxAbsence);
 
-        // All that are there have announced themselves after a quarter of an hour.
+        // // All online peers have announced themselves after 15 minutes.
         now += MaxAbsence;
         uptimes = Watch(uptimes, TimeSpan.FromDays(2), self, [other, gone], ref now);
         uptimes = Watch(uptimes, TimeSpan.FromHours(12), self, [other], ref now);
@@ -147,12 +147,12 @@ public sealed class MembershipTests : IDisposable
             return holders;
         }
 
-        // Without the rules, keys that fit the vnode are all of its holders: each is in a range of its own, and nobody is asked for uptime.
+        // // Without the rules, chosen keys get all replicas of the vnode: each key has its own address range, and no uptime is required.
         var spread = keys.Select((key, i) => new RingMember(key, $"range {i}")).ToList();
         var chosen = Enumerable.Range(0, 20).First(vnode => HoldersOf(vnode, spread, Uptimes.Empty).TrueForAll(keys.Contains));
         int Captured(IEnumerable<RingMember> crowd, Uptimes seen) => HoldersOf(chosen, crowd, seen).Count(keys.Contains);
 
-        // Without standing none holds anything; with it, one address range holds one copy, and so do all that tell no public address.
+        // // Keys without uptime get no replica. With uptime, one address range gets one replica, and all peers without a public address count as one range.
         Assert.Equal(0, Captured(spread, uptimes));
         var patient = Steadily([.. honest.Select(member => member.Peer), .. keys]);
         Assert.Equal(1, Captured(keys.Select(key => new RingMember(key, "one range")), patient));

@@ -34,7 +34,7 @@ public class MemoryIndexTests
         Assert.Empty(index.Search(MemoryPeer.Words.OfQuestion("bicycle"), _ => true, 10).Candidates);
     }
 
-    /// <summary>Whatever is added and removed in whatever order, the index is as one that never had what was removed.</summary>
+    /// <summary>After any sequence of additions and removals, the index behaves like a new index that contains only the remaining notes.</summary>
     [Property]
     public bool What_was_removed_leaves_nothing_behind(int seed)
     {
@@ -68,7 +68,7 @@ public class MemoryIndexTests
         );
     }
 
-    /// <summary>Notes that lie on many vnodes are ranked as by one index.</summary>
+    /// <summary>Notes spread over many vnodes are ranked as if they were in a single index.</summary>
     [Property]
     public bool Many_indexes_answer_as_one(int seed)
     {
@@ -88,7 +88,7 @@ public class MemoryIndexTests
         );
     }
 
-    /// <summary>What is removed is at last no longer there at all, and the rest gets other numbers.</summary>
+    /// <summary>Removing most notes compacts the index, which renumbers the remaining notes.</summary>
     [Fact]
     public void An_index_that_has_lost_most_of_its_notes_is_as_one_that_never_had_them()
     {
@@ -104,7 +104,9 @@ public class MemoryIndexTests
         Assert.True(Same(index.Search(question, _ => true, notes.Count), fresh.Search(question, _ => true, notes.Count)));
     }
 
-    /// <summary>A question about some vnodes is answered as by an index of these alone, and counts only those that it is to count.</summary>
+    /// <summary>
+    /// A query for some vnodes returns the same candidates as an index of only those vnodes. The statistics include only the vnodes marked as counted.
+    /// </summary>
     [Property]
     public bool Vnodes_that_are_not_asked_do_not_matter(int seed)
     {

@@ -1,6 +1,6 @@
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>Notes over the API of peers that are really there.</summary>
+/// <summary>Tests notes end to end through the API of real peers.</summary>
 public class MemoryLoopTests
 {
     [Fact]
@@ -43,7 +43,7 @@ public class MemoryLoopTests
             Assert.Empty(await reader.RecallAsync("harbour"));
             Assert.NotNull(await reader.CallAsync("memory.get", new { id = shared["id"]!.GetValue<string>() }));
             var refused = await Assert.ThrowsAnyAsync<Exception>(() => reader.CallAsync("memory.get", new { id = hidden["id"]!.GetValue<string>() }));
-            Assert.Contains("No peer that can be reached", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("No reachable peer", refused.Message, StringComparison.Ordinal);
         }
 
         var lightly = (await light.CallAsync("memory.store", new { content = "Light peers remember, too: pomegranate.", shared = true }))!;

@@ -18,7 +18,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>The memories of several peers over connections that a test can cut.</summary>
+/// <summary>Runs the memory actors of several peers over loopback connections that a test can disconnect.</summary>
 internal sealed class MemoryMesh : IAsyncDisposable
 {
     private readonly LoopbackNetwork _network = new();
@@ -46,15 +46,15 @@ internal sealed class MemoryMesh : IAsyncDisposable
                     s.Holders == peers
                 ),
             30,
-            "all peers know all holders"
+            "every peer has discovered all replica peers"
         );
         return mesh;
     }
 
-    /// <summary>Connects each of some with each of others.</summary>
+    /// <summary>Connects every member of the first group to every member of the second group.</summary>
     public void Join(IEnumerable<Member> some, IEnumerable<Member> others) => Each(some, others, (one, other) => one.Connect(other));
 
-    /// <summary>Cuts all connections between them.</summary>
+    /// <summary>Closes all connections between the two groups.</summary>
     public void Part(IEnumerable<Member> some, IEnumerable<Member> others) => Each(some, others, (one, other) => one.Disconnect(other));
 
     public async ValueTask DisposeAsync()
@@ -118,7 +118,7 @@ internal sealed class MemoryMesh : IAsyncDisposable
         public async Task<IReadOnlyList<string>> RecallAsync(string query) =>
             [.. (await AskAsync<MemoriesFound>(new MemoryCommands.Recall(query, MemoryScopes.Network, Limit: 100))).Notes.Select(note => note.Content).Order()];
 
-        /// <summary>Hands what is published to the subscribers of all connected peers.</summary>
+        /// <summary>A fake gossip actor that delivers published messages to the subscribers on all connected peers.</summary>
         private sealed class Gossip : ReceiveActor
         {
             public Gossip(MemoryMesh mesh, Member member)

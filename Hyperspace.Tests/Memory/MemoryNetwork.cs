@@ -7,16 +7,16 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>Peers of one network with their local APIs, in this process.</summary>
+/// <summary>An in-process network of peers, each with its local API.</summary>
 internal sealed class MemoryNetwork : IAsyncDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-memory-");
     private readonly List<Member> _members = [];
 
-    /// <summary>Its peers.</summary>
+    /// <summary>The running peers.</summary>
     public IReadOnlyList<Member> Members => _members;
 
-    /// <summary>Starts peers that all know each other.</summary>
+    /// <summary>Starts a network and waits until its peers have discovered each other.</summary>
     public static async Task<MemoryNetwork> StartAsync(int peers, Func<int, PeerProfile>? profile = null)
     {
         var network = new MemoryNetwork();
@@ -29,7 +29,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
         return network;
     }
 
-    /// <summary>Starts one more peer, or one again.</summary>
+    /// <summary>Starts a new peer, or restarts a stopped peer with the same name.</summary>
     public async Task<Member> JoinAsync(string name, PeerProfile profile = PeerProfile.Full)
     {
         var data = Path.Combine(_directory.FullName, name);
@@ -57,7 +57,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
         await member.Peer.DisposeAsync();
     }
 
-    /// <summary>Stops a peer and deletes its notes and their key, not its identity.</summary>
+    /// <summary>Stops a peer and deletes its notes and their encryption key. The peer's identity is retained.</summary>
     public async Task LoseMemoryAsync(Member member)
     {
         await LeaveAsync(member);
@@ -67,10 +67,10 @@ internal sealed class MemoryNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>What a peer that has stopped wrote of how long holders were there.</summary>
+    /// <summary>Loads the replica peer uptimes that a stopped peer persisted.</summary>
     public Uptimes SeenBy(Member member) => new UptimeFile(Path.Combine(_directory.FullName, member.Name)).Load();
 
-    /// <summary>Waits until all peers know the same holders.</summary>
+    /// <summary>Waits until every peer has discovered all replica peers.</summary>
     public Task SettledAsync() =>
         Eventually.TrueAsync(
             async () =>
@@ -79,7 +79,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
                 return known.Distinct().Count() == 1 && known[0] == _members.Count(member => member.Profile == PeerProfile.Full);
             },
             30,
-            "all peers know all holders"
+            "every peer has discovered all replica peers"
         );
 
     public async ValueTask DisposeAsync()
@@ -92,7 +92,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>A peer.</summary>
+    /// <summary>A running peer and its API client.</summary>
     internal sealed record Member(string Name, PeerProfile Profile, PeerProcess Peer, ApiClient Api)
     {
         public Task<JsonNode?> CallAsync(string method, object? parameters = null) =>

@@ -7,22 +7,22 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>What the pure parts of the memory need of a peer.</summary>
+/// <summary>Creates the dependencies needed to test the memory types that do no I/O.</summary>
 internal static class MemoryPeer
 {
     public static readonly DateTimeOffset Now = new(2026, 12, 1, 12, 0, 0, TimeSpan.Zero);
 
-    /// <summary>One for all tests: the stems of words are the same everywhere.</summary>
+    /// <summary>The tokenizer. All tests share one instance, because stemming is deterministic.</summary>
     public static NoteWords Words { get; } = new(new Stemmer());
 
-    /// <summary>The notes of a peer.</summary>
-    /// <param name="stored">Those that are there already.</param>
+    /// <summary>Creates a peer's collection of local notes.</summary>
+    /// <param name="stored">The envelopes that are already stored.</param>
     public static OwnNotes Notes(params IReadOnlyList<SignedEnvelope> stored) =>
         new(RatingsTests.Who(1), new HybridClock(new FakeTimeProvider(Now)), Key(), Words, stored);
 
-    /// <summary>An empty set of shared records.</summary>
+    /// <summary>Creates an empty set of shared records.</summary>
     public static MemorySet Set() => new(Words, item => item.Item.Open, new MemoryIndex());
 
-    /// <summary>A key of private notes.</summary>
+    /// <summary>Creates an encryption key for private notes.</summary>
     public static PrivateNotes Key(byte key = 7) => new([.. Enumerable.Repeat(key, 32)]);
 }

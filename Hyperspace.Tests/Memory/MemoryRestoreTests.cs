@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>Who loses a disk, but not the identity, gets its notes back from those that hold them.</summary>
+/// <summary>Tests that a peer that loses its notes but retains its identity can restore the notes from their replicas.</summary>
 public class MemoryRestoreTests
 {
     [ThoroughFact]
@@ -16,13 +16,13 @@ public class MemoryRestoreTests
 
         await network.LoseMemoryAsync(author);
 
-        // Others are watched once they had the time to announce themselves.
+        // // The uptime of other peers is tracked only after they have had time to announce themselves.
         Assert.Single(network.SeenBy(author).Peers);
         var again = await network.JoinAsync(author.Name);
         await network.SettledAsync();
         Assert.Empty(await again.RecallAsync("cellar key"));
 
-        // Without the key only the shared one can be read.
+        // // Without the key, only the shared note can be restored.
         Assert.Equal(1, (await again.CallAsync("memory.restore"))!["restored"]!.GetValue<int>());
         Assert.Equal(["The market is on Fridays."], await again.RecallAsync("market"));
         Assert.Equal(1, (await again.CallAsync("memory.restore", new { key }))!["restored"]!.GetValue<int>());
@@ -30,6 +30,6 @@ public class MemoryRestoreTests
         Assert.Equal(2, (await again.CallAsync("memory.export"))!["notes"]!.AsArray().Count);
 
         var refused = await Assert.ThrowsAnyAsync<Exception>(() => again.CallAsync("memory.restore", new { key = new string('0', 64) }));
-        Assert.Contains("private notes under another key", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("private notes encrypted with a different key", refused.Message, StringComparison.Ordinal);
     }
 }

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>A model orders notes by what they say; without its vectors their words do.</summary>
+/// <summary>Tests that notes are ranked by embedding similarity, with a fallback to keyword scores when no embeddings are available.</summary>
 public class NoteSimilarityTests
 {
     private static readonly MemoryNote[] Notes =
@@ -79,12 +79,12 @@ public class NoteSimilarityTests
         time.Advance(NoteReader.Patience);
         Assert.Equal(["a", "b"], (await slow).Select(note => note.Id));
 
-        // What it read meanwhile counts for the next question.
+        // // Embeddings that complete after the timeout are used for the next query.
         answer.SetResult();
-        await Eventually.TrueAsync(async () => (await reader.OrderAsync("when can I write", Notes))[0].Id == "b", 20, "the model has read the notes");
+        await Eventually.TrueAsync(async () => (await reader.OrderAsync("when can I write", Notes))[0].Id == "b", 20, "the notes have been embedded");
         stub.Fails = true;
         Assert.Equal(["a", "b"], (await reader.OrderAsync("when can I write", Notes)).Select(note => note.Id));
-        Assert.Contains("it answered with status 503", reasons);
+        Assert.Contains("the endpoint returned HTTP status 503", reasons);
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public class NoteSimilarityTests
         await Eventually.TrueAsync(
             async () => (await peer.AskAsync<MemoriesFound>(recall)).Notes is [{ Content: "Take an umbrella." }],
             20,
-            "the model has read the notes"
+            "the notes have been embedded"
         );
         stub.Fails = true;
         Assert.Empty((await peer.AskAsync<MemoriesFound>(recall)).Notes);

@@ -20,7 +20,7 @@ public class OwnNotesTests
         Assert.Null(other.Open(record.Scope, record.Item.Sealed.Span));
         Assert.Null(own.Open(record.Scope with { Key = new string('0', 32) }, record.Item.Sealed.Span));
 
-        // Short notes are all of one size.
+        // // Short notes are padded to the same size.
         var shorter = (ItemRecord)MemoryPeer.Notes().Decide(new MemoryCommands.Store("ses", "No."), MemoryPeer.Now).Records[0];
         Assert.Equal(record.Item.Sealed.Length, shorter.Item.Sealed.Length);
     }
@@ -84,14 +84,14 @@ public class OwnNotesTests
         Do(notes, notes.Decide(new MemoryCommands.Store("s", "The first.", Shared: true), MemoryPeer.Now));
         Do(notes, notes.Decide(new MemoryCommands.Forget(All: true)));
 
-        // Also when the clock was put back meanwhile.
+        // // This must hold even if the clock moved backward in the meantime.
         var again = MemoryPeer.Notes([.. disk.Values]);
         Do(again, again.Decide(new MemoryCommands.Store("s", "The second.", Shared: true), MemoryPeer.Now.AddDays(-1)));
         Assert.Single(others.Notes);
         Assert.Equal(1, MemoryPeer.Notes([.. disk.Values]).Count);
     }
 
-    /// <summary>Stores, replacements and forgetting, met in any order by holders that know different parts, or read from a disk, end in the same set.</summary>
+    /// <summary>Store and forget records produce the same set whether they are applied in order, shuffled with duplicates, or loaded from disk.</summary>
     [Property]
     public bool The_same_records_give_the_same_set_in_any_order(int seed)
     {

@@ -22,7 +22,7 @@ public class PlacementTests
             Assert.Subset(old.Append(members[10].Peer).ToHashSet(), now);
         }
 
-        // A tenth and a bit of all copies: 3 x 750 / 11 = 205.
+        // // The new peer gets one eleventh of all replicas: 3 x 750 / 11 = 205.
         Assert.InRange(moved, 170, 240);
     }
 
@@ -47,7 +47,7 @@ public class PlacementTests
         var ring = PlacementRing.Of([.. peers.Select(peer => new RingMember(peer, null))]);
         var line = ring.LineOf(17);
 
-        // The first holder has just joined.
+        // // The first replica peer has just joined and has no data yet.
         var table = new HolderTable(line.Skip(1).ToImmutableDictionary(peer => peer, peer => Holder(peer, (17, 5))));
         var plan = new RecallPlan(new Placement(Peer(99), ring, table));
         var asked = plan.Next();
@@ -73,7 +73,7 @@ public class PlacementTests
         var peers = Enumerable.Range(0, 6).Select(Peer).ToList();
         var ring = PlacementRing.Of([.. peers.Select(peer => new RingMember(peer, null))]);
 
-        // All have announced the same; new notes since then are with the first three.
+        // // All peers announced the same content, but newer notes exist only on the first three.
         var table = new HolderTable(peers.ToImmutableDictionary(peer => peer, peer => Holder(peer, (17, 5))));
         foreach (var self in peers)
         {
@@ -81,7 +81,7 @@ public class PlacementTests
             var asked = plan.Where(a => a.Vnodes.Concat(a.Uncounted).Contains(17)).Select(a => a.Peer);
             Assert.Subset(ring.LineOf(17).Take(3).ToHashSet(), asked.ToHashSet());
 
-            // Two of three holders are there without the sixth peer.
+            // // Five of the six peers are enough to cover two of the three replicas of every vnode.
             Assert.Equal(5, plan.Count);
         }
     }
@@ -141,7 +141,7 @@ public class PlacementTests
         Assert.Equal(real, Seen(table, "8.8.8.8"));
         Assert.Null(Seen(HolderTable.Empty.With(announced with { Range = null }), "8.8.8.8"));
 
-        // It stays so when the peer is away or says something else.
+        // // The observed range is retained when the peer goes offline or sends a new announcement.
         table = table.Refreshed([Peer(1)], MemoryPeer.Now, TimeSpan.FromMinutes(15), _ => [IPAddress.Parse("8.8.8.8")]);
         table = table.With(announced with { Announced = new Actors.Identity.HybridTime(7, 0) });
         Assert.Equal(real, table.Holders[Peer(1)].VerifiedRange);

@@ -16,11 +16,11 @@ public class SearchedTwiceTests
         var vnode = NoteId.Read(await mesh.Members[0].StoreAsync("The ferry leaves at noon."))!.Value.Vnode;
         var (caller, holder) = (mesh.Members[0].Node, mesh.Members[1].Node.LocalPeer);
         var fingerprint = 0UL;
-        await Eventually.TrueAsync(async () => (fingerprint = await FingerprintAsync()) != 0, what: "the note is there");
+        await Eventually.TrueAsync(async () => (fingerprint = await FingerprintAsync()) != 0, what: "the replica has the note");
         Assert.Equal(0, await FoundAsync(fingerprint));
         Assert.Equal(1, await FoundAsync(fingerprint + 1));
 
-        // A peer of an older build says nothing of what it has.
+        // // A peer on an older version sends no fingerprints.
         Assert.Equal(1, await FoundAsync());
 
         async Task<ulong> FingerprintAsync()

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>What a holder has room for, and what it says when it has none.</summary>
+/// <summary>Tests the storage quotas of a replica peer and the errors returned when a quota is exceeded.</summary>
 public class StorageQuotaTests
 {
     [Fact]
@@ -22,7 +22,7 @@ public class StorageQuotaTests
         var refused = await StoreAsync(author, "second " + text);
         Assert.Equal(1, refused.Copies);
         Assert.Contains("memory-storage", refused.Refusal, StringComparison.Ordinal);
-        await Eventually.TrueAsync(async () => await HeldAsync(holder) == 1, 30, "the holder has the first note");
+        await Eventually.TrueAsync(async () => await HeldAsync(holder) == 1, 30, "the replica has the first note");
         Assert.Contains("first " + text, await holder.RecallAsync("first"));
 
         var tool = new MemoryStorage(holder.Engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>(), TimeProvider.System);
@@ -34,8 +34,8 @@ public class StorageQuotaTests
         Assert.True(bought.Ok, bought.Error);
         Assert.Equal(2, (await StoreAsync(author, "third " + text)).Copies);
 
-        // What was refused is brought again.
-        await Eventually.TrueAsync(async () => await HeldAsync(holder) == 3, 30, "the holder has the note that it had refused");
+        // // The rejected note is replicated again.
+        await Eventually.TrueAsync(async () => await HeldAsync(holder) == 3, 30, "the replica has the note that it previously rejected");
         Assert.False((await tool.RunAsync(default, JsonSerializer.SerializeToElement(new { peerId = "nobody" }), CancellationToken.None)).Ok);
     }
 
@@ -62,12 +62,12 @@ public class StorageQuotaTests
         quota.Add("stranger", 31 << 20);
         Assert.Null(Refused());
         quota.Add("another", 1 << 20);
-        Assert.Contains("hold notes of others", Refused()!.Message, StringComparison.Ordinal);
+        Assert.Contains("peers that host replicas", Refused()!.Message, StringComparison.Ordinal);
         Assert.Null(Refused(isHolder: true));
         quota.Add(new StorageGrant(author, 1, MemoryPeer.Now.AddDays(1)), MemoryPeer.Now);
         Assert.Null(Refused());
         quota.Add("holder", 12 << 20);
-        Assert.Contains("no room for more", Refused()!.Message, StringComparison.Ordinal);
+        Assert.Contains("reached its total storage quota", Refused()!.Message, StringComparison.Ordinal);
     }
 
     [Fact]

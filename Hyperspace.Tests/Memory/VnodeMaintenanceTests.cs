@@ -7,7 +7,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Memory;
 
-/// <summary>What is copied, fetched and deleted, and when.</summary>
+/// <summary>Tests when vnodes are replicated, fetched and deleted.</summary>
 public class VnodeMaintenanceTests
 {
     private static readonly TimeSpan Retry = TimeSpan.FromMinutes(1);
@@ -63,7 +63,7 @@ public class VnodeMaintenanceTests
         Assert.Empty(Maintenance(line[0], content).ToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
         Assert.Empty(Maintenance(line[5], default).ToFetch(Holder(line[1], content), ring, MemoryPeer.Now));
 
-        // Who has a copy learns what was forgotten, also while others hold the vnode.
+        // // A peer with a leftover copy still fetches changes, so that it applies deletions even though it is not a current replica.
         Assert.Equal([17], Maintenance(line[5], content).ToFetch(Holder(line[1], more), ring, MemoryPeer.Now));
 
         Assert.Equal([(17, content)], Maintenance(outside, content).HandedOver(ring, table));

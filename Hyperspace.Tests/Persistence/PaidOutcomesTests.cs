@@ -5,7 +5,7 @@ using Hyperspace.Tests.Engine;
 
 namespace Hyperspace.Tests.Persistence;
 
-/// <summary>What paid calls gave, in the file of the payments journal.</summary>
+/// <summary>Tests storing the outcomes of paid calls in the payments journal file.</summary>
 public sealed class PaidOutcomesTests : IDisposable
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch.AddYears(50);

@@ -27,7 +27,7 @@ public sealed class SqliteStoreTests : IDisposable
     [Fact]
     public async Task A_write_that_fails_is_undone_and_the_others_of_its_commit_are_not()
     {
-        // They wait behind the first, and share the next commit.
+        // The later writes queue behind the first write and share the next commit.
         using var isOpen = new ManualResetEventSlim();
         var first = _store.WriteAsync(_ => isOpen.Wait());
         var before = AddAsync(1);
@@ -87,7 +87,7 @@ public sealed class SqliteStoreTests : IDisposable
             return here == there;
         }
 
-        // The writer holds its lock for a moment after it has answered.
+        // The writer holds its lock briefly after it completes a write.
         async Task UntilWrittenHereAsync() => await Eventually.TrueAsync(() => IsWrittenHereAsync(SqliteStore.QuickCommit));
 
         Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));

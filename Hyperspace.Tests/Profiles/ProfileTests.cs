@@ -9,25 +9,25 @@ public class ProfileTests
 
     [Theory]
     [InlineData(
-        "our other code",
+        "other Hyperspace code",
         ".NET TP Worker",
         "instance void [System.Private.CoreLib] System.Collections.Generic.List`1[System.__Canon]::Add(!0)[OptimizedTier1]"
     )]
     [InlineData(
-        "our other code",
+        "other Hyperspace code",
         ".NET TP Worker",
         "class [Akka]Akka.Actor.Props [System.Private.CoreLib] System.Lazy`1[Akka.Actor.Props]::get_Value()[PreJIT]"
     )]
     [InlineData("Akka", ".NET TP Worker", "instance void [Akka] Akka.Actor.FutureActorRef`1[System.__Canon]::TellInternal(object)[OptimizedTier1]")]
-    [InlineData("syncs of the disk", "journal", "fsync")]
+    [InlineData("disk syncs", "journal", "fsync")]
     [InlineData("compiling", ".NET Tiered Com", "futex_wait")]
     public void A_sample_counts_for_the_innermost_frame_that_tells_a_part(string part, string thread, string innermost)
     {
         var profile = Profile.Of("load", Sample(thread, innermost, Ours) + Sample(".NET TP Worker", Ours));
 
         Assert.Equal(2, profile.Samples);
-        Assert.Equal(part == "our other code" ? 100 : 50, profile.Percent[part]);
-        Assert.Equal(new MethodShare("Hyperspace.Actors.State.SessionActor::OnCommand", profile.Percent["our other code"]), profile.Costliest);
+        Assert.Equal(part == "other Hyperspace code" ? 100 : 50, profile.Percent[part]);
+        Assert.Equal(new MethodShare("Hyperspace.Actors.State.SessionActor::OnCommand", profile.Percent["other Hyperspace code"]), profile.Costliest);
     }
 
     [Fact]

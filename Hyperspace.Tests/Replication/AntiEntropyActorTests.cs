@@ -12,7 +12,10 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Replication;
 
-/// <summary>What a set keeps is what its consumer has: else a neighbour would never be asked for it again.</summary>
+/// <summary>
+/// Tests that a replicated set stores a record only after its consumer has merged it. Otherwise the missing record would never be requested from a neighbor
+/// again.
+/// </summary>
 public class AntiEntropyActorTests : PatientTestKit
 {
     private const string Topic = "hyperspace/reputation";

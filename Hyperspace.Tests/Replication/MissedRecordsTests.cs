@@ -58,7 +58,7 @@ public class MissedRecordsTests
 
         using (missed.Begin())
         {
-            // Nothing is missing.
+            // No records are missing.
         }
 
         Assert.Empty(works);

@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Tests.Reputation;
 
 /// <summary>
-/// A small world to learn in: queries are a few words of a kind, one tool is right for each kind. Peers pick a tool by the
-/// sums of everyone whom they trust, learn whether it was right, and add it to their own sums. Everyone sees all sums.
+/// A small contextual bandit simulation. Each query consists of a few words of one kind, and each kind has one correct tool. A peer picks a tool by the
+/// trust-weighted sums of all peers, observes whether it was correct, and updates its own sums. All sums are visible to all peers.
 /// </summary>
 internal sealed class Bandit(int seed, int peers, bool trusting = true)
 {
@@ -29,9 +29,11 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         return learner;
     }
 
-    /// <summary>Everyone has some runs; trust looks after every tenth round.</summary>
-    /// <param name="rounds">Runs of each honest peer.</param>
-    /// <param name="volumeOf">Runs per round of a liar, which inverts what it learns and praises one tool for everything; 0 of the honest.</param>
+    /// <summary>Runs the simulation for all peers and updates trust after every tenth round.</summary>
+    /// <param name="rounds">The number of rounds. An honest peer performs one run per round.</param>
+    /// <param name="volumeOf">
+    /// Returns the number of runs per round for a liar, or 0 for an honest peer. A liar inverts its outcomes and praises one tool for every query.
+    /// </param>
     public void Run(int rounds, Func<Learner, int> volumeOf)
     {
         for (var round = 0; round < rounds; round++)
@@ -52,7 +54,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         }
     }
 
-    /// <summary>One peer's trust, after a replay of what it knows now.</summary>
+    /// <summary>Updates one peer's trust by replaying its outcomes against the current sums of the other peers.</summary>
     public void Look(Learner learner)
     {
         if (!trusting)
@@ -68,7 +70,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         learner.Take(new ReputationCommands.Replayed(ReplaySources.Consensus, consensus));
     }
 
-    /// <summary>The share of right tools over fresh queries, and the share of the promoted tool.</summary>
+    /// <summary>Returns the share of new queries for which the peer picks the correct tool, and the share for which it picks the promoted tool.</summary>
     public (double Accuracy, double Promotion) Test(Learner learner)
     {
         var random = new Random(4711);
@@ -161,7 +163,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
             }
         }
 
-        /// <summary>What the others had told when an own outcome came.</summary>
+        /// <summary>Records whether each other peer's current sums predicted a new local outcome.</summary>
         public void Predict(IEnumerable<Learner> others, int[] query, int tool, bool ok) =>
             _predicted.AddRange(
                 others
@@ -180,7 +182,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
 
         public int Score(int[] query, int tool) => query.Sum(word => Sums.GetValueOrDefault(Key(tool, word)));
 
-        /// <summary>The score by what was learnt in the last hundred runs and more, up to two hundred.</summary>
+        /// <summary>Returns the score based only on the last 100 to 200 runs.</summary>
         public int RecentScore(int[] query, int tool) =>
             query.Sum(word => Sums.GetValueOrDefault(Key(tool, word)) - _earlier.GetValueOrDefault(Key(tool, word)));
 

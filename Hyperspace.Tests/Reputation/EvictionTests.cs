@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Tests.Reputation;
 
-/// <summary>Memory is bounded, and what strangers make up does not push out what this peer found out itself.</summary>
+/// <summary>Tests that reputation state is bounded and that data fabricated by strangers does not evict this peer's own observations.</summary>
 public sealed class EvictionTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddYears(50);
@@ -12,7 +12,7 @@ public sealed class EvictionTests
     private static readonly string Predictions = ReplaySources.Predictions(ReplaySources.Matrix);
     private static readonly PaidCall Paid = new(Amount.MicroUsdc(1), Now);
 
-    // Every peer that is remembered is one that a stranger made up.
+    // // A state at the peer limit in which every entry was fabricated by a stranger.
     private static readonly ReputationState Full = Enumerable
         .Range(0, ReputationLimits.Peers)
         .Aggregate(ReputationState.Empty("me", 2), (state, i) => Rated(state, $"junk{i}", $"rater{i}", "r"));
@@ -91,7 +91,7 @@ public sealed class EvictionTests
         Assert.InRange(most, ReputationLimits.Ratings - 100, ReputationLimits.Ratings);
         Assert.Equal(["friend", "me"], state.Of("shop").Ratings.Raters.Keys);
 
-        // Whoever is trusted and says much has pushed out strangers, then itself.
+        // // A trusted rater with many ratings first evicts the ratings of strangers, then its own.
         for (var i = 0; i < ReputationLimits.Ratings; i++)
         {
             state = Rated(state, $"shop{i % 2500}", "chatter", $"again{i}", (ulong)i + 100_000);

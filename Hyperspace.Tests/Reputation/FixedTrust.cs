@@ -2,7 +2,7 @@ using Hyperspace.Actors.Reputation;
 
 namespace Hyperspace.Tests.Reputation;
 
-/// <summary>Weights that never change, all of them earned.</summary>
+/// <summary>A trust source with constant weights, all of which count as earned.</summary>
 internal sealed class FixedTrust(Func<string, double> weightOf) : ITrust
 {
     public long Version => 1;

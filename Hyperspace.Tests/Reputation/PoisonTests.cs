@@ -12,7 +12,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
     [MemberData(nameof(Seeds))]
     public void A_quarter_that_lies_at_ten_times_the_volume_costs_the_others_at_most_a_tenth(int seed)
     {
-        // What they have among themselves; how much four more honest ones would bring is not the lies' doing.
+        // // The baseline has only the honest peers. The gain from four more honest peers must not be counted as damage from the attack.
         var clean = new Bandit(seed, Peers - 4);
         clean.Run(120, _ => 0);
         var naive = new Bandit(seed, Peers, trusting: false);
@@ -25,7 +25,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
         var defended = wary.Test(wary.Learners.Skip(4));
         output.WriteLine($"clean {before}, undefended {undefended}, defended {defended}");
         output.WriteLine(string.Join(" ", wary.Learners.Select(l => $"{wary.Learners[^1].Trust.WeightOf(l.Name):0.00}")));
-        Assert.True(undefended.Accuracy < 0.5 * before.Accuracy, $"the attack is real: {undefended} of {before}");
+        Assert.True(undefended.Accuracy < 0.5 * before.Accuracy, $"The attack is ineffective even without defenses: {undefended}, baseline {before}.");
         Assert.True(defended.Accuracy >= 0.9 * before.Accuracy, $"{defended} of {before}");
         Assert.True(defended.Promotion <= 2 * Math.Max(before.Promotion, Bandit.FairShare), $"{defended} of {before}");
     }
@@ -78,7 +78,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
         }
 
         var after = world.Test(world.Learners.Skip(1));
-        output.WriteLine($"caught after {rounds} rounds ({rounds * 10} lies); before {before}, after {after}");
+        output.WriteLine($"detected after {rounds} rounds ({rounds * 10} false outcomes); before {before}, after {after}");
         Assert.True(rounds <= 100, $"{rounds} rounds");
         Assert.True(worst >= 0.95 * before.Accuracy, $"{worst} of {before}");
         Assert.True(after.Accuracy >= 0.95 * before.Accuracy, $"{after} of {before}");
@@ -97,7 +97,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
             world.Run(10, l => IsLiar(world, l, 4) ? 10 : 0);
         }
 
-        output.WriteLine($"over one half after {newcomer.Runs} runs");
+        output.WriteLine($"weight exceeded 0.5 after {newcomer.Runs} runs");
         Assert.True(newcomer.Runs <= 100, $"{newcomer.Runs} runs");
     }
 

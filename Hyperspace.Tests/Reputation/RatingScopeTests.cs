@@ -6,14 +6,14 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Reputation;
 
-/// <summary>What others make of a payer's ratings: its agent's word comes before what its peer said of each call by itself.</summary>
+/// <summary>Tests how other peers interpret a payer's ratings. An explicit rating from the payer's agent overrides the automatic rating of each call.</summary>
 public sealed class RatingScopeTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
     private static readonly PeerIdentity Payer = RatingsTests.Who(1);
     private static readonly PeerIdentity Payee = RatingsTests.Who(2);
 
-    // A call in a session, or a word on it, on one of its calls, or on the peer.
+    // // A call in a session, or an explicit rating of the session, of one of its calls, or of the peer.
     private readonly record struct Statement(RatingScope Scope, string Session, string Request, double Value);
 
     [Property(MaxTest = 60)]

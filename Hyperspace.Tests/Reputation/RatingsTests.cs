@@ -38,11 +38,11 @@ public sealed class RatingsTests
     {
         var stranger = Who(3);
         Assert.Null(Ratings.Read(Ratings.Seal(stranger, Receipt(), 1, Time(1)).Bytes, Now, out var reason));
-        Assert.Contains("another payer", reason, StringComparison.Ordinal);
+        Assert.Contains("different payer", reason, StringComparison.Ordinal);
         Assert.Null(Ratings.Read(Ratings.Seal(Payee, Receipt(), 1, Time(1)).Bytes, Now, out _));
         var toItself = Ratings.SealReceipt(Payee, Payee.PeerId, "r", "t", Amount.MicroUsdc(1), Time(0));
         Assert.Null(Ratings.ReadReceipt(toItself.Bytes, out reason));
-        Assert.Contains("the payee", reason, StringComparison.Ordinal);
+        Assert.Contains("the payer and the payee are the same", reason, StringComparison.Ordinal);
         var good = Ratings.Seal(Payer, Receipt(), 1, Time(1)).Bytes.ToArray();
         Assert.All(GoldenKeys.EachBitFlipped(good), bytes => Assert.Null(Ratings.Read(bytes, Now, out _)));
         Assert.Null(Ratings.Read(new byte[Ratings.MaxBytes + 1], Now, out _));
@@ -101,7 +101,7 @@ public sealed class RatingsTests
         Assert.Equal((true, true, 2 + RatingBook.MaxStrangers), (raters.ContainsKey("me"), raters.ContainsKey("friend"), raters.Count));
         Assert.InRange(TrustTable.Of(state, Now).ReputationOf("shop"), before, before + 0.1);
 
-        // One that paid least is not taken, and so not journalled.
+        // // A rating with the lowest payment is not accepted and therefore not persisted.
         Assert.Null(state.Decide(new VerifiedRating("shop", "a", new RatingEntry("r", 1, 1, Now, 1), null!), Now));
     }
 
@@ -119,7 +119,7 @@ public sealed class RatingsTests
     public void A_trusted_rater_counts_once_by_its_weight_and_by_what_it_paid()
     {
         RatingEntry Rated(string id, ulong micros) => new(id, -1, micros, Now.AddDays(-89), Stamp);
-        // The payee, who dates receipts, has no say in how much a rating counts.
+        // // The payee sets the receipt's date, so that date must not affect the weight of a rating.
         Assert.Equal(0.5, Book([("p", Rated("a", 2_000_000)), ("p", Rated("b", 2_000_000))]).Weighed(_ => 0.5, Now).Against);
         Assert.Equal(0.25, Book([("p", Rated("a", 500_000))]).Weighed(_ => 0.5, Now).Against);
         Assert.Equal(0.25, Book([("p", Rated("a", 2_000_000))]).Weighed(_ => 0.5, Now + TrustRules.HalfLife).Against, 9);
@@ -222,7 +222,7 @@ public sealed class RatingsTests
         Assert.Equal(expected, Ratings.Topic.Validator(time)(message));
         Assert.Equal(expected == Validation.Accept, Ratings.Read(rating.Bytes, time.GetUtcNow(), out _) is not null);
 
-        // However it is dated, what is forged is.
+        // // A forged rating is rejected regardless of its timestamp.
         var forged = Ratings.Seal(Who(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
         Assert.Equal(Validation.Reject, Ratings.Topic.Validator(time)(Message(Topics.Reputation, forged)));
     }

@@ -34,7 +34,7 @@ public sealed class ReputationActorTests
         var before = await Get(engine, "honest");
         Assert.Equal((1, false), (before.Weight, before.Quarantined));
         Assert.Contains(before.Reasons, r => r is { Kind: "replay", For: 60, Against: 10 });
-        Assert.Contains(before.Reasons, r => r.Kind == "calls" && r.Text.Contains("1 calls went well", StringComparison.Ordinal));
+        Assert.Contains(before.Reasons, r => r.Kind == "calls" && r.Text.Contains("1 calls to the peer succeeded", StringComparison.Ordinal));
         Assert.Equal((1, 0, 1), (trust.WeightOf("honest"), trust.WeightOf("liar"), trust.WeightOf(Me.PeerId.ToString())));
         Assert.True(trust.Version > version);
         Assert.True(trust.ReputationOf("honest") > ProviderScore.Unknown);
@@ -57,7 +57,7 @@ public sealed class ReputationActorTests
             actor.Tell(new ReputationCommands.Called("busy", true));
         }
 
-        Assert.Contains((await Get(engine, "busy")).Reasons, r => r.Text.Contains("25 calls went well", StringComparison.Ordinal));
+        Assert.Contains((await Get(engine, "busy")).Reasons, r => r.Text.Contains("25 calls to the peer succeeded", StringComparison.Ordinal));
         actor.Tell(new ReputationCommands.Called("busy", true));
         actor.Tell(new ReputationCommands.Called("last", false));
         await Eventually.TrueAsync(() => engine.Services.GetRequiredService<ITrust>().ReputationOf("last") < ProviderScore.Unknown);

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Tests.Reputation;
 
-/// <summary>The bytes of the journal of reputations, frozen: a journal that was written once must be readable for ever.</summary>
+/// <summary>Pins the serialized format of the reputation journal. Existing journals must always remain readable.</summary>
 public class ReputationJournalTests
 {
     private static readonly DateTimeOffset At = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);

@@ -215,7 +215,7 @@ public sealed class TrustRulesTests
         Assert.Equal((state.Of("sums").Recent, Table(state).WeightOf("sums")), (state.Of("both").Recent, Table(state).WeightOf("both")));
         Assert.Equal(Table(state).WeightOf("sums"), Table(state).WeightOf("runs"));
 
-        // Another task type's runs are other outcomes; one that is surely wrong is not made up for by good sums.
+        // // Runs of another task type are separate outcomes. Correct sums do not compensate for runs that are clearly wrong.
         state = After(state, ReplaySources.Predictions(ReplaySources.TaskType("other")), new Replay("runs", 5, 0));
         state = After(state, ReplaySources.TaskType("docs"), new Replay("split", 0, 12));
         state = After(state, ReplaySources.TaskType("other"), new Replay("split", 0, 12));

@@ -7,12 +7,12 @@ using Xunit.Abstractions;
 namespace Hyperspace.Tests.Simulation;
 
 /// <summary>
-/// What attackers can do to a few hundred peers, after arXiv:2007.02754, libp2p's gossipsub-hardening and go-libp2p-pubsub's
-/// spam tests. The honest peers have the parameters that ours have in production, unless a test says otherwise.
+/// Simulates attacks on a few hundred peers, based on arXiv:2007.02754, libp2p's gossipsub-hardening and go-libp2p-pubsub's spam tests. Honest peers use the
+/// production parameters unless a test overrides them.
 /// </summary>
 public class AttackTests(ITestOutputHelper output)
 {
-    /// <summary>Only the meshes carry messages: what they alone are worth under attack, without what mends them.</summary>
+    /// <summary>Parameters that disable flood publishing and lazy pull, to measure how the meshes alone perform under attack.</summary>
     private static readonly GossipSubParameters MeshOnly = new()
     {
         FloodPublish = false,
@@ -20,7 +20,7 @@ public class AttackTests(ITestOutputHelper output)
         GossipFactor = 0,
     };
 
-    // Runs with production parameters, which several tests look at.
+    // Caches the runs with production parameters, because several tests use them.
     private static readonly ConcurrentDictionary<string, GossipReport> Defended = new();
 
     public static TheoryData<string> Names => [.. Thorough.Of<IEnumerable<string>>(AttackCatalogue.Names, ["sybil", "eclipse-peer", "invalid-messages"])];
@@ -105,7 +105,7 @@ public class AttackTests(ITestOutputHelper output)
             Parameters = parameters ?? new GossipSubParameters(),
         };
 
-    /// <summary>Subscribes to nothing, and asks for one message at every heartbeat.</summary>
+    /// <summary>A node that subscribes to no topic and requests the same message at every heartbeat.</summary>
     private sealed class AskingNode(GossipSimulation network, int number) : GossipNode(network, number)
     {
         public ReadOnlyMemory<byte>? Wanted { get; set; }

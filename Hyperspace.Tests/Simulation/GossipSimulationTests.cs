@@ -163,7 +163,7 @@ public class GossipSimulationTests
             Churn = new ChurnModel(0.1),
         }.Run();
         Assert.True(rough.Delivery >= 0.99, rough.ToRow());
-        Assert.True(rough.Expected < quiet.Expected, "Nobody left.");
+        Assert.True(rough.Expected < quiet.Expected, "No peer left the network.");
     }
 
     private static GossipSimulation Joined(int seed, GossipSubParameters? parameters = null, int dials = 5)

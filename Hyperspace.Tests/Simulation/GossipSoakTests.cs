@@ -6,7 +6,10 @@ namespace Hyperspace.Tests.Simulation;
 
 public class GossipSoakTests(ITestOutputHelper output)
 {
-    /// <summary>A day is <c>sim soak</c>; the longest memory of a router, debts of peers that left, lasts one hour.</summary>
+    /// <summary>
+    /// Simulates three hours, which is enough because a router's longest-lived state, the penalties of disconnected peers, expires after one hour. Use <c>sim
+    /// soak</c> to simulate a full day.
+    /// </summary>
     [ThoroughFact]
     public void What_routers_remember_after_three_hours_of_traffic_and_churn_is_what_they_remembered_after_one()
     {
@@ -26,7 +29,7 @@ public class GossipSoakTests(ITestOutputHelper output)
             Assert.InRange(sample.Largest.Peers, 1, 25);
             Assert.InRange(sample.Largest.Topics, 1, 1);
 
-            // A key is remembered for 180 s at most, and there is a message every 10 s.
+            // A key is retained for at most 180 s, and a message is published every 10 s.
             Assert.InRange(sample.Largest.Seen, 1, 19);
             Assert.InRange(sample.Largest.Cached, 0, 2);
             Assert.InRange(sample.Largest.Promises, 0, 2);

@@ -34,7 +34,7 @@ public class VirtualTimeTests
         var time = new VirtualTime();
         var done = false;
         time.After(700, () => done = true);
-        time.After(900, () => Assert.Fail("ran on"));
+        time.After(900, () => Assert.Fail("The run continued after the condition was met."));
         Assert.True(time.RunUntil(800, () => done));
         Assert.Equal(700, time.Now);
         Assert.False(time.RunUntil(800, () => !done));

@@ -99,7 +99,8 @@ public class SessionActorTests
             await Ask<SessionView>(engine, new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work()));
         }
 
-        // 81 events. Snapshots are at 7, 15, 29 and 57, each when as many events came as there are steps; by their number alone the last would be at 79.
+        // The session has 81 events. Snapshots are taken at 7, 15, 29 and 57, each once the events since the last snapshot match the number of steps. With a
+        // fixed interval, the last would be at 79.
         await Eventually.TrueAsync(() => Count(engine, "SELECT COALESCE(MAX(sequence_number), 0) FROM snapshot") == 57, what: "the last snapshot is written");
         var before = await Ask<SessionView>(engine, new SessionCommands.Get(Id));
         await engine.RestartAsync();
@@ -154,14 +155,14 @@ public class SessionActorTests
         var view = await EventuallyView(engine, v => v.Trace.Count == 3);
         Assert.Equal(new BudgetView(Micro(100), Micro(7), Micro(10), Micro(83)), view.Budget);
         Assert.All(view.Trace, step => Assert.Contains("the peer stopped during the call", step.Error, StringComparison.Ordinal));
-        await Eventually.TrueAsync(() => asked.Count(id => id == "pending") >= 3, what: "the channel is asked again for what it did not know");
+        await Eventually.TrueAsync(() => asked.Count(id => id == "pending") >= 3, what: "the pending payment is queried again");
         Assert.DoesNotContain("free", asked);
 
         channels["pending"] = new PaymentStatus("pending", PaymentOutcome.Accepted, Micro(10));
         view = await EventuallyView(engine, v => v.Trace.Count == 4);
         Assert.Equal(new BudgetView(Micro(100), Micro(17), Micro(0), Micro(83)), view.Budget);
 
-        // The invocation that was cut off may still tell what it knows: nothing is counted twice.
+        // The interrupted invocation may still report its outcome, which must not be counted twice.
         Assert.Equal(view.Budget, (await Ask<SessionView>(engine, new SessionCommands.Commit(Id, "paid", Micro(10), Work()))).Budget);
         Assert.Equal(view.Budget, (await Ask<SessionView>(engine, new SessionCommands.Release(Id, "pending", Work()))).Budget);
     }
@@ -204,7 +205,7 @@ public class SessionActorTests
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "r", Micro(10), "peer/tool", "c"));
         var committed = await Ask<SessionView>(engine, new SessionCommands.Commit(Id, "r", Micro(10), Work(ok: false)) { MayBeRefunded = true });
         Assert.Equal((Micro(10), Micro(0)), (committed.Budget.Spent, committed.Budget.Reserved));
-        await Eventually.TrueAsync(() => asked.Count >= 3, what: "the channel is asked until it knows");
+        await Eventually.TrueAsync(() => asked.Count >= 3, what: "the channel is polled repeatedly");
 
         await engine.RestartAsync();
         Assert.Equal(Micro(10), (await Ask<SessionView>(engine, new SessionCommands.Get(Id))).Budget.Spent);
@@ -232,7 +233,7 @@ public class SessionActorTests
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "done", Micro(10), "peer/tool", "c"));
         await Ask<SessionView>(engine, new SessionCommands.Commit(Id, "done", Micro(10), Work(ok: false)) { MayBeRefunded = true });
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "running", Micro(10), "peer/tool", "c"));
-        await Eventually.TrueAsync(() => !asked.IsEmpty, what: "the channel is asked once");
+        await Eventually.TrueAsync(() => !asked.IsEmpty, what: "the channel is queried once");
 
         channels["done"] = new PaymentStatus("done", PaymentOutcome.Accepted, Micro(0)) { Refunded = Micro(10) };
         var sessions = engine.Get<ActorKeys.Sessions>();
@@ -258,7 +259,7 @@ public class SessionActorTests
         await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "r", Micro(10), "peer/tool", "c"));
         await engine.RestartAsync();
         await Ask<SessionView>(engine, new SessionCommands.Get(Id));
-        await Eventually.TrueAsync(() => !asked.IsEmpty, what: "the channel is asked");
+        await Eventually.TrueAsync(() => !asked.IsEmpty, what: "the channel is queried");
         Assert.Equal(Micro(10), (await Ask<SessionView>(engine, new SessionCommands.Get(Id))).Budget.Reserved);
     }
 
@@ -281,7 +282,7 @@ public class SessionActorTests
         await Ask<SessionView>(engine, new SessionCommands.Release(new SessionId("idle"), "r", Work()));
         await stopped.Task.WaitAsync(EngineFixture.Timeout);
 
-        // It has been idle for as long, and its reservation is neither lost nor taken for a crash's.
+        // The busy session has been idle for just as long. Its reservation is neither lost nor treated as left over from a crash.
         Assert.Equal(busy, await Find(engine, "busy"));
         Assert.Equal(Micro(10), (await Ask<SessionView>(engine, new SessionCommands.Get(new SessionId("busy")))).Budget.Reserved);
         Assert.Equal(Micro(100), (await Ask<SessionView>(engine, new SessionCommands.Get(new SessionId("idle")))).Budget.Remaining);
@@ -313,7 +314,7 @@ public class SessionActorTests
         Assert.Equal(ErrorCodes.JournalFailed, (await Ask<Refusal>(engine, Reserve("r", 10))).Code);
         engine.SetFull("journal.db", false);
 
-        // Until its shard knows that the session's actor has stopped, callers are told the same.
+        // Callers get the same error until the shard detects that the session actor has stopped.
         var view = await Eventually.SeenAsync(
             () => engine.Get<ActorKeys.Sessions>().Ask<object>(new SessionCommands.Get(Id), EngineFixture.Timeout),
             answer => answer is SessionView
@@ -325,7 +326,7 @@ public class SessionActorTests
     private static async Task<T> Ask<T>(EngineFixture engine, ISessionMessage command)
     {
         var answer = await engine.Get<ActorKeys.Sessions>().Ask<object>(command, EngineFixture.Timeout);
-        return answer is T expected ? expected : throw new InvalidOperationException($"{command} was answered with {answer}.");
+        return answer is T expected ? expected : throw new InvalidOperationException($"Unexpected response to {command}: {answer}.");
     }
 
     private static Task<IActorRef> Find(EngineFixture engine, string session) =>

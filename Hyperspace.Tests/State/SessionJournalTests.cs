@@ -48,7 +48,7 @@ public class SessionJournalTests
         ["session-restored:1"] = new SessionEvents.Restored("k", Full, Answer),
     };
 
-    // Frozen: what is in somebody's journal is read for ever.
+    // These bytes must never change, because existing journals must stay readable.
     [Theory]
     [InlineData("session-begun:1", "0a03732d3112056167656e741a08086412045553444322027b7d288081dcb5b9b592ef08")]
     [InlineData("session-reserved:1", "0a03722d311208081e1204555344431a0b706565722f7365617263682209706565723a555344432a0168308081dcb5b9b592ef08")]

@@ -10,7 +10,7 @@ using static Hyperspace.Tests.State.Sessions;
 
 namespace Hyperspace.Tests.State;
 
-/// <summary>Operations with an idempotency key.</summary>
+/// <summary>Tests session operations that have an idempotency key.</summary>
 public class SessionKeyTests
 {
     private static readonly Arbitrary<Step[]> Steps = Gen.ArrayOf(
@@ -83,14 +83,14 @@ public class SessionKeyTests
         Assert.InRange(session.State!.AnswerBytes, SessionLimits.AnswersBytes - (200 * 1024), SessionLimits.AnswersBytes);
         Assert.Equal(session.State.AnswerBytes, Restored(session.State).AnswerBytes);
 
-        // After a snapshot the same one gives way next.
+        // A state restored from a snapshot evicts the same result next.
         var (snapshot, written) = (Restored(session.State), session.Events.Count);
         Do(count + 1, text);
         var continued = session.Events.Skip(written).Aggregate(snapshot, SessionState.Apply);
         Assert.Null(Assert.IsType<Recalled>(Recall(continued, $"k{count - kept.Count}", "a")).Answer!.Outcome);
         Assert.Equal(session.State.AnswerBytes, continued.AnswerBytes);
 
-        // What is known once, and only too large, is not restored.
+        // Restore is a no-op for a result that was received but was too large to store.
         Assert.Equal(default, session.Do(new SessionCommands.Restore(Id, $"k{count}", Work(), Answer("again"))));
 
         void Do(int i, string answer)

@@ -166,7 +166,7 @@ public class SessionStateTests
         );
         state = SessionState.Apply(state, state.DecideRefund(back)!);
         Assert.Equal((Micro(20), Micro(80)), (state.Spent, state.Remaining));
-        Assert.Equal((Micro(0), "TIMEOUT. 0.00001 USDC was given back."), (state.Trace[0].Cost, state.Trace[0].Error));
+        Assert.Equal((Micro(0), "TIMEOUT. 0.00001 USDC was refunded."), (state.Trace[0].Cost, state.Trace[0].Error));
         Assert.Null(state.DecideRefund(back));
 
         state = SessionState.Apply(state, state.DecideRefund(back with { RequestId = "b", Refunded = Micro(0) })!);
@@ -264,7 +264,7 @@ public class SessionStateTests
         Assert.Equal(ErrorCodes.SessionEnded, session.Check("a", 0).Code);
     }
 
-    /// <summary>One random command: what kind, on which reservation, with which amount, after how long.</summary>
+    /// <summary>A random command: its kind, its reservation, its amount and the delay before it.</summary>
     public sealed record Step(int Kind, int Reservation, int Amount, int Milliseconds);
 
     public static class Commands
@@ -300,7 +300,7 @@ public class SessionStateTests
             _ => new SessionCommands.Get(Id),
         };
 
-    /// <summary>The rules once more, as plainly as they go.</summary>
+    /// <summary>A minimal reference model of the session's budget rules.</summary>
     private sealed class Model(ulong max)
     {
         private readonly Dictionary<int, ulong> _open = [];

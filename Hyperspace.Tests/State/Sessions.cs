@@ -5,7 +5,7 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Tests.State;
 
-/// <summary>Short words for sessions' tests.</summary>
+/// <summary>Helpers for session tests.</summary>
 internal static class Sessions
 {
     public static readonly SessionId Id = new("s-1");
@@ -26,7 +26,7 @@ internal static class Sessions
         return session;
     }
 
-    /// <summary>A session without an actor: a state, a journal in memory and a clock that the test moves.</summary>
+    /// <summary>A session without an actor. It consists of the state, an in-memory journal and a clock that the test advances.</summary>
     public sealed class Session(GuardPolicy? policy = null)
     {
         private readonly GuardPolicy _policy = policy ?? new GuardPolicy();

@@ -5,7 +5,8 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>
-/// Asker, worker and a peer in the middle die by kill -9 while a tree of tasks is done. The tree ends, and no step that was finished is done or paid again.
+/// Kills the caller, the worker or an intermediate peer with kill -9 while a task tree runs. The tree must complete, and no finished step may be run or paid
+/// for again.
 /// </summary>
 public sealed class KilledTaskTests : IAsyncLifetime
 {
@@ -41,7 +42,7 @@ public sealed class KilledTaskTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>Who dies, and during which step of the whole.</summary>
+    /// <summary>The peer to kill, and the step during which to kill it.</summary>
     public static TheoryData<string, string> Deaths =>
         Thorough.Of(
             new TheoryData<string, string>
@@ -62,7 +63,7 @@ public sealed class KilledTaskTests : IAsyncLifetime
         await ServeAsync("worker", "first", Leaf);
         await ServeAsync("worker", "second", Leaf);
 
-        // The agent in the middle has its task done by others, and hands on what they gave.
+        // The intermediate agent delegates its task to other workers and returns their output.
         await ServeAsync(
             "middle",
             "both",
@@ -124,7 +125,7 @@ public sealed class KilledTaskTests : IAsyncLifetime
         var story = $"{task}\n{string.Join('\n', inner.Select(t => t!.ToJsonString()))}\n{trace}";
         Assert.True(task["output"]?.ToJsonString() == "\"x, first, second\"", story);
 
-        // What the killed peer was at may have to be done again; what was finished is not.
+        // The step that was in flight on the killed peer may run again. Finished steps must not.
         if (during == "second")
         {
             Assert.Equal(1, _done["first"]);

@@ -7,7 +7,7 @@ using Hyperspace.Tests.Learning;
 
 namespace Hyperspace.Tests.Tasks;
 
-/// <summary>A model of the user's plans with the workers that there are; what it plans is run only when somebody asks for it.</summary>
+/// <summary>Tests planning with the user's model and the available workers. A plan runs only on explicit request.</summary>
 public sealed class ModelPlannerTests : IAsyncLifetime
 {
     private const string Good =
@@ -60,6 +60,6 @@ public sealed class ModelPlannerTests : IAsyncLifetime
     {
         _model.Says = _ => "I would rather not.";
         var refused = await Assert.ThrowsAsync<CommandException>(() => _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" }));
-        Assert.Contains("Give a plan yourself", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Provide a plan", refused.Message, StringComparison.Ordinal);
     }
 }

@@ -4,26 +4,26 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Tasks;
 
-/// <summary>What could never be carried out is refused before anything is spent, in words that say what to change.</summary>
+/// <summary>Tests that a plan that cannot be executed is rejected before anything is spent, with an error that explains what to change.</summary>
 public class PlanReaderTests
 {
     [Theory]
     [InlineData("""[]""", "an object with \"steps\"")]
     [InlineData("""{"steps":[]}""", "1 to 64 steps")]
-    [InlineData("""{"step":[{}]}""", "did you mean 'plan.steps'")]
+    [InlineData("""{"step":[{}]}""", "Did you mean 'plan.steps'")]
     [InlineData("""{"steps":[{"tool":"x"}]}""", "id is missing")]
-    [InlineData("""{"steps":[{"id":"a"}]}""", "one of taskType, tool and plan")]
-    [InlineData("""{"steps":[{"id":"a","tool":"x","taskType":"y"}]}""", "one of taskType, tool and plan")]
+    [InlineData("""{"steps":[{"id":"a"}]}""", "exactly one of taskType, tool or plan")]
+    [InlineData("""{"steps":[{"id":"a","tool":"x","taskType":"y"}]}""", "exactly one of taskType, tool or plan")]
     [InlineData("""{"steps":[{"id":"a","tool":"x"},{"id":"a","tool":"x"}]}""", "two steps with the id 'a'")]
-    [InlineData("""{"steps":[{"id":"find","tool":"x"},{"id":"b","tool":"x","after":["fnd"]}]}""", "did you mean 'find'")]
-    [InlineData("""{"steps":[{"id":"a","tool":"x","input":{"$from":"b"}},{"id":"b","tool":"x","after":["a"]}]}""", "in a circle")]
+    [InlineData("""{"steps":[{"id":"find","tool":"x"},{"id":"b","tool":"x","after":["fnd"]}]}""", "Did you mean 'find'")]
+    [InlineData("""{"steps":[{"id":"a","tool":"x","input":{"$from":"b"}},{"id":"b","tool":"x","after":["a"]}]}""", "has a dependency cycle")]
     [InlineData("""{"steps":[{"id":"a","tool":"x","budget":-1}]}""", "negative")]
     [InlineData("""{"steps":[{"id":"a","tool":"x","budgett":1}]}""", "budget'")]
     [InlineData("""{"steps":[{"id":"a","tool":"x","tries":4}]}""", "from 1 to 3")]
-    [InlineData("""{"steps":[{"id":"a","tool":"x","output":{"type":"strin"}}]}""", "no JSON Schema")]
-    [InlineData("""{"steps":[{"id":"a","plan":{"steps":[{"id":"b"}]}}]}""", "plan.steps[0].plan.steps[0] needs one of")]
-    [InlineData("""{"steps":[{"id":"a","tool":"x","input":{"$from":1}}]}""", "names a step's output")]
-    [InlineData("""{"steps":[{"id":"input","tool":"x"}]}""", "and not \"input\"")]
+    [InlineData("""{"steps":[{"id":"a","tool":"x","output":{"type":"strin"}}]}""", "not a valid JSON Schema")]
+    [InlineData("""{"steps":[{"id":"a","plan":{"steps":[{"id":"b"}]}}]}""", "plan.steps[0].plan.steps[0] must specify exactly one of")]
+    [InlineData("""{"steps":[{"id":"a","tool":"x","input":{"$from":1}}]}""", "expected a path to a step's output")]
+    [InlineData("""{"steps":[{"id":"input","tool":"x"}]}""", "and must not be \"input\"")]
     [InlineData("""{"steps":[{"id":"a","id":"b","tool":"x"}]}""", "uplicate")]
     public void A_plan_that_cannot_work_is_refused(string json, string because)
     {
@@ -74,6 +74,6 @@ public class PlanReaderTests
     {
         var (json, refusal) = StepInput.Resolve("""{"$from":"a.titel"}""", _ => """{"title":"T"}""");
         Assert.Null(json);
-        Assert.Contains("has no 'titel'", refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains("'titel' was not found", refusal!.Message, StringComparison.Ordinal);
     }
 }

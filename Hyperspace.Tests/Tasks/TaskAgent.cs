@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Tests.Tasks;
 
-/// <summary>An agent at a peer's WebSocket that does tasks, as a user's program would.</summary>
+/// <summary>An agent that connects to a peer's WebSocket API and executes tasks, as a user's program would.</summary>
 internal sealed class TaskAgent : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
@@ -20,23 +20,25 @@ internal sealed class TaskAgent : IAsyncDisposable
 
     private TaskAgent(Func<TaskAgent, JsonNode, Task<JsonNode?>> work, JsonObject terms) => (_work, _terms) = (work, terms);
 
-    /// <summary>The tasks that it was given.</summary>
+    /// <summary>The tasks assigned to this agent.</summary>
     public ConcurrentQueue<JsonNode> Tasks { get; } = new();
 
-    /// <summary>How tasks went that it waited for itself.</summary>
+    /// <summary>The progress notifications for tasks that this agent started and is waiting for.</summary>
     public ConcurrentQueue<JsonNode> Progress { get; } = new();
 
-    /// <summary>The ids of the tasks that were canceled.</summary>
+    /// <summary>The ids of the canceled tasks.</summary>
     public ConcurrentQueue<string> Cancelled { get; } = new();
 
-    /// <summary>Connects, and serves a task type.</summary>
-    /// <param name="api">The peer's API.</param>
-    /// <param name="token">Its token.</param>
-    /// <param name="taskType">What it does.</param>
-    /// <param name="work">Does a task: the parameters of recursive.task to an output; an exception's message is why it could not; null gives no answer.</param>
-    /// <param name="price">Of a task.</param>
-    /// <param name="atOnce">How many at once.</param>
-    /// <param name="name">The peer's, for the test.</param>
+    /// <summary>Connects to a peer and serves a task type.</summary>
+    /// <param name="api">The URL of the peer's API.</param>
+    /// <param name="token">The API token.</param>
+    /// <param name="taskType">The task type to serve.</param>
+    /// <param name="work">
+    /// The handler that maps the parameters of recursive.task to an output. An exception fails the task with its message. A null output sends no response.
+    /// </param>
+    /// <param name="price">The price per task.</param>
+    /// <param name="atOnce">The maximum number of concurrent tasks.</param>
+    /// <param name="name">The name that the test uses for the peer.</param>
     public static async Task<TaskAgent> ServeAsync(
         Uri api,
         string token,
@@ -57,10 +59,10 @@ internal sealed class TaskAgent : IAsyncDisposable
         return await ConnectAsync(api, token, terms, work, name);
     }
 
-    /// <summary>The peer's, for the test.</summary>
+    /// <summary>The name that the test uses for the agent's peer.</summary>
     public string Name { get; private init; } = "";
 
-    /// <summary>Serves the same again at a peer that was started anew.</summary>
+    /// <summary>Connects to a restarted peer and serves the same task type again.</summary>
     public async Task<TaskAgent> ReturnAsync(Uri api, string token)
     {
         await DisposeAsync();
@@ -77,7 +79,7 @@ internal sealed class TaskAgent : IAsyncDisposable
         return agent;
     }
 
-    /// <summary>Calls a method over the agent's own connection.</summary>
+    /// <summary>Calls an API method over the agent's connection.</summary>
     public async Task<JsonNode?> CallAsync(string method, JsonObject parameters)
     {
         var (id, answer) = (Interlocked.Increment(ref _lastId), new TaskCompletionSource<JsonNode>(TaskCreationOptions.RunContinuationsAsynchronously));

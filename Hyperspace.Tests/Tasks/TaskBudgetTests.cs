@@ -9,7 +9,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>
-/// However the parts of a tree of tasks are interleaved, retried after crashes and settled, they never spend or hold more than the whole may cost.
+/// Tests that the subtasks of a task tree never spend or reserve more than the root budget, regardless of how they are interleaved, retried after crashes and
+/// settled.
 /// </summary>
 public class TaskBudgetTests
 {
@@ -28,7 +29,7 @@ public class TaskBudgetTests
 
     private static TraceStep Step(Amount cost) => new(0, "tool", "t", Start, TimeSpan.Zero, cost, true, null, null, null);
 
-    /// <summary>A task as its peer knows it, with the calls that it makes.</summary>
+    /// <summary>The state of one task in the simulated tree.</summary>
     private sealed class Node(TaskEvents.Begun begun)
     {
         public TaskEvents.Begun Begun { get; } = begun;
@@ -57,11 +58,11 @@ public class TaskBudgetTests
             {
                 Act(root, i);
                 var held = _calls.Aggregate(Amount.MicroUsdc(0), (sum, call) => sum + call.Amount);
-                Assert.True(_paid + held <= _max, $"seed {seed}, action {i}: {_paid} paid and {held} held of {_max}");
+                Assert.True(_paid + held <= _max, $"seed {seed}, action {i}: {_paid} paid and {held} reserved exceed the budget of {_max}");
                 Assert.All(_sessions.Values, s => Assert.True(s.Spent + s.Reserved <= s.Begun.Max, $"seed {seed}, action {i}"));
             }
 
-            // Once all is settled, the root knows what was paid, exactly.
+            // After everything is settled, the root session has spent exactly the amount that was paid.
             while (_calls.Count > 0)
             {
                 EndCall();
@@ -102,7 +103,7 @@ public class TaskBudgetTests
             }
         }
 
-        /// <summary>More than is there, now and then.</summary>
+        /// <summary>Returns a random amount, which sometimes exceeds the session's budget.</summary>
         private Amount Some(SessionId session) => Amount.MicroUsdc((ulong)_random.NextInt64((long)_sessions[session].Begun.Max.MicroUnits + 2));
 
         private void Fund(Node task)
@@ -123,7 +124,7 @@ public class TaskBudgetTests
             _paid += cost;
         }
 
-        /// <summary>As the peer does: ends the task's session, and settles when nothing is open in it any more.</summary>
+        /// <summary>Ends the task's session and settles the task once the session has no open reservation, as the peer does.</summary>
         private void Settle(Node task)
         {
             Assert.True(Send(new SessionCommands.End(task.Session, null)));
@@ -136,7 +137,7 @@ public class TaskBudgetTests
             }
         }
 
-        /// <summary>Sends a command; after a crash it is sent again, and must change nothing then.</summary>
+        /// <summary>Sends a command, and sometimes sends it again to simulate a retry after a crash. The retry must change nothing.</summary>
         private bool Send(ISessionMessage command)
         {
             var isTaken = Once(command);

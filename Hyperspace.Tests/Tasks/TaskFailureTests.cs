@@ -3,7 +3,7 @@ using Hyperspace.Tests.Memory;
 
 namespace Hyperspace.Tests.Tasks;
 
-/// <summary>What goes wrong with tasks elsewhere, each as users met it.</summary>
+/// <summary>Tests task failure modes that users have encountered with other systems.</summary>
 public sealed class TaskFailureTests : IAsyncLifetime
 {
     private const string Never = "never called";
@@ -39,7 +39,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
             return refused.Message;
         });
         var task = await RunAsync(new { task = "deeper", taskType = "dig" });
-        Assert.Contains("part of itself", task["output"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("Task cycle detected", task["output"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
             }
         );
 
-        // What was done of it is handed over, with what it cost.
+        // The failed task still returns its partial output and its cost.
         Assert.Equal("failed", Text(task, "status"));
         Assert.Contains("BUDGET_EXCEEDED", Text(task, "error"), StringComparison.Ordinal);
         Assert.Equal(2, task["output"]!.AsObject().Count);
@@ -211,7 +211,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
         await ServeAsync(1, "priced", (_, _) => Say("done"), price: 0.01);
         var other = await ServeAsync(1, "unpriced", (_, _) => Say("done"));
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => other.CallAsync("recursive.serve", new JsonObject { ["taskType"] = "priced" }));
-        Assert.Contains("give a price", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Pass a price", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -247,7 +247,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
         {
             await agent.CallAsync("recursive.progress", new JsonObject { ["taskId"] = task["taskId"]!.DeepClone(), ["progress"] = "half way" });
 
-            // What is told of a task that has ended comes too late.
+            // Wait for the notification, because progress that arrives after the task ends is not delivered.
             await Eventually.TrueAsync(() => watcher.Progress.Any(p => p["task"]!["steps"]![0]!["progress"]?.GetValue<string>() == "half way"));
             return "there";
         });

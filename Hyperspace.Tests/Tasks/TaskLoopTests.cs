@@ -3,7 +3,7 @@ using Hyperspace.Tests.Memory;
 
 namespace Hyperspace.Tests.Tasks;
 
-/// <summary>Tasks through the local API, done by agents at other peers.</summary>
+/// <summary>Tests tasks that are started through the local API and executed by agents on other peers.</summary>
 public sealed class TaskLoopTests : IAsyncLifetime
 {
     private MemoryNetwork _network = null!;

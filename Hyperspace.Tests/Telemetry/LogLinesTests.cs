@@ -106,11 +106,11 @@ public class LogLinesTests
         Assert.Equal([true, true, false, false], Enumerable.Range(0, 4).Select(i => pace.TryTake(out var _)));
         time.Advance(TimeSpan.FromSeconds(10));
         Assert.True(pace.TryTake(out var more));
-        Assert.Contains("2 more", more, StringComparison.Ordinal);
+        Assert.Contains("2 similar messages suppressed", more, StringComparison.Ordinal);
         Assert.False(pace.TryTake(out _));
         time.Advance(TimeSpan.FromHours(1));
         Assert.True(pace.TryTake(out more));
-        Assert.Contains("1 more", more, StringComparison.Ordinal);
+        Assert.Contains("1 similar messages suppressed", more, StringComparison.Ordinal);
         Assert.True(pace.TryTake(out more));
         Assert.Equal("", more);
     }

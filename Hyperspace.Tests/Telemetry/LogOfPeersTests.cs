@@ -6,7 +6,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Telemetry;
 
-/// <summary>What peers in processes of their own log by default while one sells to the other.</summary>
+/// <summary>Tests the default log output of two peer processes while one sells a tool call to the other.</summary>
 public sealed class LogOfPeersTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-logs-");
@@ -49,18 +49,18 @@ public sealed class LogOfPeersTests : IAsyncLifetime
         await seller.DisposeAsync();
 
         var (sold, bought) = (Lines(seller), Lines(buyer));
-        Told(sold, "peer", "info", "has started");
-        Told(sold, "network", "info", $"{buyer.PeerId} connected, it dialled from /ip4/127.0.0.1/tcp/");
-        Told(sold, "tools", "info", "Offers count for 0.001 USDC");
-        Told(sold, "payments", "info", $"{buyer.PeerId} opened the channel");
+        Told(sold, "peer", "info", $"Peer {seller.PeerId} started");
+        Told(sold, "network", "info", $"{buyer.PeerId} connected, inbound from /ip4/127.0.0.1/tcp/");
+        Told(sold, "tools", "info", "Registered tool count, which costs 0.001 USDC");
+        Told(sold, "payments", "info", $"Incoming channel opened by {buyer.PeerId}");
         Told(sold, "tools", "info", $"Sold count to {buyer.PeerId} for 0.001 USDC in ");
-        Told(sold, "tools", "warn", $"count failed for {buyer.PeerId} after ");
+        Told(sold, "tools", "warn", $"Tool count failed for {buyer.PeerId} after ");
         Told(sold, "network", "info", $"{buyer.PeerId} disconnected: ");
-        Told(sold, "peer", "info", "has stopped");
-        Told(bought, "network", "info", $"{seller.PeerId} connected, dialled at {seller.Listen[..seller.Listen.IndexOf("/p2p", StringComparison.Ordinal)]}");
+        Told(sold, "peer", "info", $"Peer {seller.PeerId} stopped");
+        Told(bought, "network", "info", $"{seller.PeerId} connected, outbound to {seller.Listen[..seller.Listen.IndexOf("/p2p", StringComparison.Ordinal)]}");
         Told(bought, "tools", "info", $"Called {seller.PeerId}/count for 0.001 USDC in ");
 
-        // An operator reads all of it: nothing repeats, and no library tells of its own.
+        // The log must be short enough for an operator to read: no repeated lines and no output from libraries.
         Assert.InRange(sold.Count, 8, 20);
         Assert.InRange(bought.Count, 5, 20);
         foreach (var peer in _peers)
@@ -91,7 +91,7 @@ public sealed class LogOfPeersTests : IAsyncLifetime
         );
         await peer.DisposeAsync();
         var log = Read(peer);
-        Assert.Contains("has stopped", log, StringComparison.Ordinal);
+        Assert.Contains($"Peer {peer.PeerId} stopped", log, StringComparison.Ordinal);
         Assert.DoesNotContain(peer.Token.Trim(), log, StringComparison.Ordinal);
     }
 
@@ -131,10 +131,10 @@ public sealed class LogOfPeersTests : IAsyncLifetime
                 && line["level"]!.GetValue<string>() == level
                 && line["message"]!.GetValue<string>().Contains(words, StringComparison.Ordinal)
             ),
-            $"No line of {area} says '{words}':\n{string.Join('\n', lines.Select(l => l.ToJsonString()))}"
+            $"No log line in area {area} contains '{words}':\n{string.Join('\n', lines.Select(l => l.ToJsonString()))}"
         );
 
-    /// <summary>What of a key's file could stand in a log: its text after the algorithm's name, or its bytes in hex or base64.</summary>
+    /// <summary>Returns the forms in which a key file could leak into a log: the text after the algorithm name, and the bytes in hex and base64.</summary>
     private static IEnumerable<string> Secrets(byte[] file) =>
         [Encoding.Latin1.GetString(file).Trim().Split(':')[^1], Convert.ToHexString(file.AsSpan(^32..)), Convert.ToBase64String(file.AsSpan(^30..))];
 }

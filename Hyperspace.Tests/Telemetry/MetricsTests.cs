@@ -11,7 +11,7 @@ using Hyperspace.Tests.Tools.Invocation;
 
 namespace Hyperspace.Tests.Telemetry;
 
-/// <summary>What a peer measures while it buys and sells, as Prometheus reads it and as the docs and the dashboard have it.</summary>
+/// <summary>Tests the Prometheus metrics of peers that buy and sell, and checks them against the docs and the dashboard.</summary>
 public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixture seller)
     : IClassFixture<PeerProcessFixture>,
         IClassFixture<PaidPeerFixture>,
@@ -36,7 +36,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
         _listener.SetMeasurementEventCallback<double>((instrument, _, tags, _) => Measured(instrument, tags));
         _listener.Start();
 
-        // Counting begins with the first request.
+        // Metrics collection starts with the first scrape.
         await ScrapeAsync();
         await buyer.CallAsync("node.connect", new JsonObject { ["multiaddr"] = seller.Peer.Address.ToString() });
         var session = (await buyer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 5 } }))["result"]![
@@ -110,7 +110,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
         var queries = dashboard["panels"]!.AsArray().SelectMany(p => p!["targets"]!.AsArray()).Select(t => t!["expr"]!.GetValue<string>()).ToList();
         Assert.NotEmpty(queries);
 
-        // Tasks and gossip are not part of what was done here.
+        // This test produces no task or gossip metrics.
         string[] elsewhere = ["hyperspace_tasks_total", "hyperspace_gossip_messages_total"];
         string[] labelsElsewhere = ["hyperspace_task_status", "hyperspace_gossip_verdict", "instance"];
         var samples = Samples(await ScrapeAsync());

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Telemetry;
 
-/// <summary>A span as it came over the wire.</summary>
+/// <summary>A span received by the test collector.</summary>
 /// <param name="Service">The resource's <c>service.name</c>.</param>
 /// <param name="Instance">The resource's <c>service.instance.id</c>.</param>
 internal sealed record CollectedSpan(
@@ -19,8 +19,8 @@ internal sealed record CollectedSpan(
 );
 
 /// <summary>
-/// Takes what OTLP exporters send by http/protobuf, as a collector does, and reads the parts of opentelemetry-proto 1.x that tests look at. Anything else
-/// than the exporter's requests is refused, so that a wrong path or type fails.
+/// A test collector that accepts OTLP exports over http/protobuf and parses the parts of opentelemetry-proto 1.x that the tests check. Other requests are
+/// rejected, so a wrong path or content type fails the test.
 /// </summary>
 internal sealed class OtlpCollector : IAsyncDisposable
 {
@@ -70,7 +70,7 @@ internal sealed class OtlpCollector : IAsyncDisposable
             }
         }
 
-        // An empty answer of the signal's service: all was taken.
+        // An empty response means that the whole export was accepted.
         return Results.Bytes([], "application/x-protobuf");
     }
 
@@ -98,12 +98,12 @@ internal sealed class OtlpCollector : IAsyncDisposable
                 Logs.Enqueue(entry.Messages(5).Single().Text(1));
                 break;
             default:
-                throw new InvalidOperationException($"OTLP has no signal '{signal}'.");
+                throw new InvalidOperationException($"Unknown OTLP signal '{signal}'.");
         }
     }
 }
 
-/// <summary>The fields of a protobuf message by their numbers.</summary>
+/// <summary>The fields of a protobuf message, indexed by field number.</summary>
 internal sealed class WireMessage
 {
     private readonly ILookup<int, ByteString> _fields;
@@ -133,7 +133,7 @@ internal sealed class WireMessage
 
     public string Hex(int field) => Convert.ToHexStringLower(_fields[field].SingleOrDefault(ByteString.Empty).Span);
 
-    /// <summary>Key-value pairs whose values are strings (<c>AnyValue.string_value</c>).</summary>
+    /// <summary>Returns the key-value pairs in a field, reading each value as a string (<c>AnyValue.string_value</c>).</summary>
     public IReadOnlyDictionary<string, string> Attributes(int field) =>
         Messages(field).ToDictionary(pair => pair.Text(1), pair => pair.Messages(2).Single().Text(1), StringComparer.Ordinal);
 }

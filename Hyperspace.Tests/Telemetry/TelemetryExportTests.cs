@@ -5,7 +5,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests.Telemetry;
 
-/// <summary>What a real peer sends where, by its environment. What waits is exported as it ends.</summary>
+/// <summary>Tests how environment variables control the telemetry that a real peer exports. The peer flushes pending telemetry on shutdown.</summary>
 public sealed class TelemetryExportTests : IAsyncLifetime
 {
     private const string TraceId = "0af7651916cd43dd8448eb211c80319c";
@@ -92,7 +92,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
         };
         await using var peer = await StartAsync(environment);
         await BeginAsync(peer, []);
-        var told = $"The collector at {_collector.Url.Authority} took no telemetry";
+        var told = $"Telemetry export to {_collector.Url.Authority} failed";
         var log = await Eventually.SeenAsync(() => File.ReadAllTextAsync(peer.LogFile), text => text.Contains(told, StringComparison.Ordinal));
         Assert.Contains(words, log, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", log, StringComparison.Ordinal);

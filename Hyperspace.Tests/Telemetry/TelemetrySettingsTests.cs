@@ -37,10 +37,10 @@ public class TelemetrySettingsTests
     public void A_signals_own_variables_go_first(string environment, string endpoint) => Assert.Equal(new Uri(endpoint), Read(environment).Traces!.Endpoint);
 
     [Theory]
-    [InlineData("*ENDPOINT=secret:4317", "ENDPOINT is no address", false)]
-    [InlineData("*ENDPOINT=http://x *HEADERS=a=b,secret", "Entry 2 of OTEL_EXPORTER_OTLP_HEADERS", true)]
-    [InlineData("*ENDPOINT=http://x *TIMEOUT=10s", "no number of milliseconds", true)]
-    [InlineData("*ENDPOINT=http://x *PROTOCOL=http/json", "http/protobuf is used", true)]
+    [InlineData("*ENDPOINT=secret:4317", "ENDPOINT is not a valid URL", false)]
+    [InlineData("*ENDPOINT=http://x *HEADERS=a=b,secret", "Ignoring invalid entry 2 of OTEL_EXPORTER_OTLP_HEADERS", true)]
+    [InlineData("*ENDPOINT=http://x *TIMEOUT=10s", "expected a number of milliseconds", true)]
+    [InlineData("*ENDPOINT=http://x *PROTOCOL=http/json", "Using http/protobuf", true)]
     public void What_cannot_be_meant_is_told_without_secrets(string environment, string words, bool leaves)
     {
         var told = new HashSet<string>();
@@ -87,7 +87,7 @@ public class TelemetrySettingsTests
         Assert.Equal(ActivityTraceFlags.Recorded, flags[^2].TraceFlags);
         Assert.Equal(ActivityTraceFlags.None, flags[^1].TraceFlags);
 
-        // One that sends no trace, or none that can be read, may begin one as often, and no more.
+        // A caller that sends a missing or invalid trace context can start new traces up to the same limit.
         Assert.All(Enumerable.Range(0, RpcLimits.TracesPerMinuteAndPeer), _ => Assert.Equal(default, budget.ParentOf(flooder, "")));
         Assert.NotEqual(default, budget.ParentOf(flooder, ""));
         Assert.Equal(default, budget.ParentOf(other, "nonsense"));
@@ -98,7 +98,7 @@ public class TelemetrySettingsTests
 
     private static (bool, bool, bool) Leaving(TelemetrySettings read) => (read.Traces is not null, read.Metrics is not null, read.Logs is not null);
 
-    /// <summary>A star stands for how the exporter's variables begin.</summary>
+    /// <summary>Reads the settings from space-separated variables, in which <c>*</c> stands for the prefix <c>OTEL_EXPORTER_OTLP_</c>.</summary>
     private static TelemetrySettings Read(string environment, Action<string>? ignored = null)
     {
         var variables = environment

@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Telemetry;
 
-/// <summary>Two peers that export nothing: a caller's trace still comes to the program behind the other one's tool.</summary>
+/// <summary>Tests that a caller's trace context reaches the server behind a remote tool, even when neither peer exports telemetry.</summary>
 public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixture<PeerProcessFixture>, IAsyncLifetime
 {
     private const string TraceId = "0af7651916cd43dd8448eb211c80319c";
@@ -59,7 +59,7 @@ public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixtur
         await PostAsync("rpc", call, Traceparent);
         Assert.Contains(TraceId, Assert.Single(_seen), StringComparison.Ordinal);
 
-        // Who traces nothing begins no trace here.
+        // A request without a trace context does not join the earlier trace.
         call["params"]!["params"] = new JsonObject { ["again"] = true };
         await PostAsync("rpc", call, null);
         Assert.DoesNotContain(TraceId, _seen.Last(), StringComparison.Ordinal);
@@ -98,7 +98,7 @@ public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixtur
         await SayAsync(socket, Call("tool.invoke", parameters));
         Assert.Contains(TraceId, Assert.Single(_seen), StringComparison.Ordinal);
 
-        // The next call on the same connection is no part of it.
+        // The next call on the same connection is not part of the trace.
         parameters.Remove("_meta");
         parameters["params"] = new JsonObject { ["again"] = true };
         await SayAsync(socket, Call("tool.invoke", (JsonObject)parameters.DeepClone()));
@@ -125,7 +125,7 @@ public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixtur
             return Task.FromResult<JsonNode?>("done");
         });
 
-        // Until both peers' gossip has met, nobody is found who does it.
+        // Retry, because no worker is found until the peers have exchanged gossip.
         await Eventually.TrueAsync(async () =>
         {
             await PostAsync("rpc", Call("recursive.run", new JsonObject { ["task"] = "Look.", ["taskType"] = "look" }), Traceparent);

@@ -10,8 +10,8 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Tests.Telemetry;
 
 /// <summary>
-/// Three peers in processes of their own that export by the standard variables. The agent of the first calls a tool at the second, whose program calls a
-/// tool at the third.
+/// Tests tracing across three peer processes that export through the standard OTLP variables. The first peer's agent calls a tool on the second peer, and that
+/// tool's server calls a tool on the third.
 /// </summary>
 public sealed class TraceOverPeersTests : IAsyncLifetime
 {
@@ -59,7 +59,7 @@ public sealed class TraceOverPeersTests : IAsyncLifetime
         var reply = await InvokeAsync(first, relay, $"00-{TraceId}-{AgentSpan}-01");
         Assert.Equal("the end", reply["result"]!["content"]!.GetValue<string>());
 
-        // What waits is exported as a peer ends.
+        // Peers flush pending telemetry on shutdown.
         foreach (var peer in _peers)
         {
             await peer.DisposeAsync();
@@ -93,7 +93,7 @@ public sealed class TraceOverPeersTests : IAsyncLifetime
         );
         Assert.All(way, span => Assert.Equal("hyperspace", span.Service));
 
-        // A tool gets the trace, and nothing else that came along with it.
+        // A tool receives the traceparent header, but no trace state or baggage.
         Assert.Equal(2, _asked.Count);
         Assert.All(_asked, asked => Assert.Contains(TraceId, asked.Traceparent, StringComparison.Ordinal));
         Assert.All(_asked, asked => Assert.Equal("", asked.Others));
@@ -162,7 +162,7 @@ public sealed class TraceOverPeersTests : IAsyncLifetime
         return registered!["toolId"]!.GetValue<string>();
     }
 
-    /// <summary>A program behind a tool that uses its own peer, and hands the trace on as any traced program does.</summary>
+    /// <summary>Acts as a tool server that calls another tool through its own peer and propagates the trace, as any instrumented program does.</summary>
     private async Task<IResult> RelayAsync(HttpRequest request)
     {
         var reply = await InvokeAsync(_peers[1], $"{_peers[0].PeerId}/end", request.Headers.TraceParent.ToString());

@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>Calls of agents that answer otherwise than the official SDKs; those are in the interop tests.</summary>
+/// <summary>Tests calls to A2A agents that respond differently from the official SDKs. The interop tests cover the SDKs.</summary>
 public sealed class AgentRunnerTests : IDisposable
 {
     private readonly AgentHttp _http = new();
@@ -27,12 +27,12 @@ public sealed class AgentRunnerTests : IDisposable
     )]
     [InlineData(
         """{"result":{"task":{"id":"1","status":{"state":"TASK_STATE_REJECTED"}}}}""",
-        "TOOL_FAILED: The agent's task ended as rejected, and it did not say why."
+        "TOOL_FAILED: The agent's task ended in state rejected without an error message."
     )]
-    [InlineData("""{"error":{"code":-32001,"message":"Task not found"}}""", "TOOL_FAILED: The agent refused the message. Task not found")]
-    [InlineData("""{"result":{}}""", "BRIDGE_FAILED: The agent answered with neither a message nor a task.")]
-    [InlineData("<html>", "BRIDGE_FAILED: The agent's answer is no JSON that can be read.")]
-    [InlineData("""["\ud800"]""", "BRIDGE_FAILED: The agent's answer is no JSON object.")]
+    [InlineData("""{"error":{"code":-32001,"message":"Task not found"}}""", "TOOL_FAILED: The agent rejected the message. Task not found")]
+    [InlineData("""{"result":{}}""", "BRIDGE_FAILED: The agent's response contains neither a message nor a task.")]
+    [InlineData("<html>", "BRIDGE_FAILED: The agent's response is not valid JSON.")]
+    [InlineData("""["\ud800"]""", "BRIDGE_FAILED: The agent's response is not a JSON object.")]
     public async Task An_answer_is_read_without_what_it_need_not_have(string answer, string expected)
     {
         await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => Results.Content(answer, "application/json")));
@@ -52,10 +52,10 @@ public sealed class AgentRunnerTests : IDisposable
         );
         Assert.Equal("in", (await CallAsync(site, """{"message":"go"}""", "Bearer right-token")).Content);
         var refused = await CallAsync(site, """{"message":"go"}""", "Bearer wrong-token");
-        Assert.Equal("TOOL_FAILED: The agent wants other credentials. It answered 401 Unauthorized: '[secret]' is no good", refused.Error);
+        Assert.Equal("TOOL_FAILED: The agent requires valid credentials. The server returned 401 Unauthorized: '[secret]' is no good", refused.Error);
     }
 
-    /// <summary>Complaint: the card says 1.0, and the agent speaks 0.3.</summary>
+    /// <summary>Covers a problem that users reported: the card declares A2A 1.0, but the agent implements 0.3.</summary>
     [Fact]
     public async Task An_agent_whose_card_is_wrong_about_its_version_is_called_in_the_other_one()
     {
@@ -116,9 +116,9 @@ public sealed class AgentRunnerTests : IDisposable
         foreach (
             var (path, said) in new[]
             {
-                ("/page", "is no agent's card"),
-                ("/long.json", "has more than 65536 bytes"),
-                ("/moved.json", "points to http://elsewhere.example"),
+                ("/page", "is not an agent card"),
+                ("/long.json", "exceeds 65536 bytes"),
+                ("/moved.json", "a redirect to http://elsewhere.example"),
             }
         )
         {

@@ -12,7 +12,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>A2A agents as tools: what is read of their cards, how they are named, journalled and told to other peers.</summary>
+/// <summary>Tests A2A agents as tools: card parsing, naming, persistence and advertisement to other peers.</summary>
 public class AnnouncedAgentTests
 {
     private const string Card = """
@@ -57,7 +57,7 @@ public class AnnouncedAgentTests
     {
         var refusal = ToolRegistryState.Empty.Decide(Read(card)).Refusal;
         Assert.Equal(ErrorCodes.InvalidParams, refusal?.Code);
-        Assert.StartsWith("'agentCard' is an agent's card (A2A), or the http(s) URL of one.", refusal!.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Invalid 'agentCard': ", refusal!.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public class AnnouncedAgentTests
     {
         var state = Announce(ToolRegistryState.Empty, """{"name":"researcher"}""");
         Assert.StartsWith(
-            "(Can only be found, not called: its card names no interface.)",
+            "(Discoverable but not callable: the card declares no interface.)",
             state.Tools["researcher"].Definition.Description,
             StringComparison.Ordinal
         );
@@ -84,7 +84,7 @@ public class AnnouncedAgentTests
         Assert.Equal("new", Assert.Single(state.Tools).Value.Definition.Description);
         state = Announce(state, """{"name":"researcher","url":"http://a/2"}""");
         Assert.Equal(["researcher", "researcher-2"], state.Tools.Keys);
-        Assert.Contains("'researcher-2' here", Read("""{"name":"researcher","url":"http://a/2"}""").NoteFor("researcher-2"), StringComparison.Ordinal);
+        Assert.Contains("registered as 'researcher-2'", Read("""{"name":"researcher","url":"http://a/2"}""").NoteFor("researcher-2"), StringComparison.Ordinal);
         Assert.Equal("researcher-2", Assert.Single(state.Decide(new ToolCommands.Withdraw("agent", "researcher-2")).Names));
 
         state = state.Apply(new ToolAdded(new RegisteredTool(ToolRegistryStateTests.Tool("other", ""), new ToolProvider("http", """{"url":"http://a/1"}"""))));
@@ -95,7 +95,7 @@ public class AnnouncedAgentTests
     public void Headers_that_can_not_be_sent_are_refused_by_their_names_only()
     {
         var refusal = ToolRegistryState.Empty.Decide(Read(Card, new Dictionary<string, string> { ["X Key"] = "secret" })).Refusal;
-        Assert.StartsWith("'X Key' can't be sent as a header", refusal?.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Invalid header 'X Key'", refusal?.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", refusal!.Message, StringComparison.Ordinal);
     }
 
@@ -126,7 +126,7 @@ public class AnnouncedAgentTests
         Assert.Equal(definitions[0].Card, record.Tools[0].Card);
     }
 
-    /// <summary>Complaint: cards are believed by the key that they name, so that a copied one passes as its owner's.</summary>
+    /// <summary>Covers a problem that users reported: if a card is trusted by the key that it names, a copy can impersonate the owner.</summary>
     [Fact]
     public void A_copied_card_is_its_announcers_whoever_it_names()
     {

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>Those that review run the real ShellCheck, and are skipped where it is not installed.</summary>
+/// <summary>Tests the code review tool. Tests that perform a review run the real ShellCheck and are skipped if it is not installed.</summary>
 public sealed class CodeReviewTests : IDisposable
 {
     private const string Script = "#!/bin/sh\nold=$1\necho $old\nnew=$2\necho $new\n";
@@ -122,13 +122,13 @@ public sealed class CodeReviewTests : IDisposable
     {
         var result = await ReviewAsync(new { diff = Diff });
         Assert.Equal([("tools/run.sh", 5)], Findings(result));
-        Assert.Equal("notes.txt (no linter is known for it)", result.GetProperty("skipped")[0].GetString());
+        Assert.Equal("notes.txt (no linter supports this file type)", result.GetProperty("skipped")[0].GetString());
     }
 
     [SkippableFact]
     public async Task A_pull_request_is_fetched_from_its_host()
     {
-        // As Gitea and Forgejo answer.
+        // Serves the diff as Gitea and Forgejo do.
         await using var host = await LoopbackSite.StartAsync(site => site.MapGet("/my/repo/pulls/42.diff", () => Results.Text(Diff)));
         var result = await ReviewAsync(new { repo = $"{host.Urls.First()}/my/repo", pr = 42 });
         Assert.Equal([("tools/run.sh", 5)], Findings(result));
@@ -137,15 +137,15 @@ public sealed class CodeReviewTests : IDisposable
     [Fact]
     public async Task What_can_not_be_reviewed_says_what_to_do()
     {
-        Assert.Contains("a path, a diff, or repo and pr", (await RunAsync(new { repo = "github.com/my/repo" })).Error, StringComparison.Ordinal);
+        Assert.Contains("Pass path, diff, or both repo and pr", (await RunAsync(new { repo = "github.com/my/repo" })).Error, StringComparison.Ordinal);
         Assert.Contains(
-            "Else give the change itself as diff",
+            "or pass the change as diff",
             (await RunAsync(new { repo = "http://127.0.0.1:1/my/repo", pr = 1 })).Error,
             StringComparison.Ordinal
         );
         File.WriteAllText(Path.Combine(_folder, "a.rs"), "fn main() {}\n");
-        Assert.Contains("a.rs (no linter is known for it)", (await RunAsync(new { path = "a.rs" })).Error, StringComparison.Ordinal);
-        Assert.Contains("may read no file", (await RunAsync(new { path = "a.rs" }, local: false)).Error, StringComparison.Ordinal);
+        Assert.Contains("a.rs (no linter supports this file type)", (await RunAsync(new { path = "a.rs" })).Error, StringComparison.Ordinal);
+        Assert.Contains("has no access to any folder", (await RunAsync(new { path = "a.rs" }, local: false)).Error, StringComparison.Ordinal);
     }
 
     private static List<(string, int)> Findings(JsonElement result) =>

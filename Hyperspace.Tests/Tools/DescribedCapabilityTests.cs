@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>Skills and agents: described, journalled, told in the capability record, and ranked with tools.</summary>
+/// <summary>Tests how skills and agents are described, persisted, advertised in the capability record and ranked alongside tools.</summary>
 public class DescribedCapabilityTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_900_000_000_000);

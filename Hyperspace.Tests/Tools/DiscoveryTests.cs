@@ -74,7 +74,7 @@ public class DiscoveryTests
         var tools = FileTools.Select(Found).ToList();
         Assert.Equal([("directory_tree", 0.4)], new ToolRanking("code-review", []).Rank(tools, matches, 0.1).Select(t => (t.Definition.Name, t.Score)));
 
-        // Both speak of all that is asked; the matrix knows which is better. Who comes first has no lower score.
+        // Both tools match every query word, so the matrix decides the order. Scores must be in descending order.
         var ranked = new ToolRanking("text file", []).Rank(tools, matches, 0.1);
         Assert.Equal(["write_file", "read_text_file", "directory_tree"], ranked.Select(t => t.Definition.Name));
         Assert.Equal(ranked.Select(t => t.Score).OrderDescending(), ranked.Select(t => t.Score));
@@ -86,14 +86,14 @@ public class DiscoveryTests
         null,
         null,
         true,
-        "4 tools are known, and none has anything to do with it. "
-            + "This peer is connected to no other: 'hyperspace connect MULTIADDR' connects it, and --mdns finds peers nearby."
+        "4 tools are known, but none matches the query. This peer is not connected to any other peer. "
+            + "Run 'hyperspace connect MULTIADDR', or use --mdns to find peers on the local network."
     )]
-    [InlineData("code-review", null, null, false, "4 tools are known, and none has anything to do with it.")]
-    [InlineData("tree", 0.8, null, true, "1 fits, below minReputation 0.8.")]
-    [InlineData("text file", 0.8, null, true, "3 fit, all below minReputation 0.8.")]
-    [InlineData("text file", null, "0.001", true, "3 fit, all above maxPrice 0.001 USDC.")]
-    [InlineData("text file", 0.3, "0.001", true, "3 fit: 1 below minReputation 0.3, 2 above maxPrice 0.001 USDC.")]
+    [InlineData("code-review", null, null, false, "4 tools are known, but none matches the query.")]
+    [InlineData("tree", 0.8, null, true, "1 tool matches, below minReputation 0.8.")]
+    [InlineData("text file", 0.8, null, true, "3 tools match, all below minReputation 0.8.")]
+    [InlineData("text file", null, "0.001", true, "3 tools match, all above maxPrice 0.001 USDC.")]
+    [InlineData("text file", 0.3, "0.001", true, "3 tools match: 1 below minReputation 0.3, 2 above maxPrice 0.001 USDC.")]
     public void An_empty_answer_says_why(string query, double? minReputation, string? maxPrice, bool isAlone, string why)
     {
         using KeyPair poor = KeyPair.Generate(),
@@ -104,7 +104,7 @@ public class DiscoveryTests
             : throw new ArgumentException(maxPrice);
         var command = new ToolCommands.Discover(query, [], minReputation, most, 10, TimeSpan.FromSeconds(1));
         var (plan, _) = DiscoveryPlan.Of(command, peer => peer == poor.PeerId.ToString() ? 0.2 : 0.4);
-        Assert.Equal("No tool was found.", plan!.WhyEmpty(null, isAlone: false));
+        Assert.Equal("No tools were found.", plan!.WhyEmpty(null, isAlone: false));
         plan.Add(Tiers.Dht, poor.PeerId, [FileTools[0] with { Price = Amount.MicroUsdc(2000) }]);
         plan.Add(Tiers.Dht, good.PeerId, FileTools[1..].Select(t => t with { Price = Amount.MicroUsdc(2000) }));
         Assert.Empty(plan.Best());
@@ -136,7 +136,7 @@ public class DiscoveryTests
         var (plan, _) = DiscoveryPlan.Of(command, _ => ProviderScore.Unknown);
         plan!.Add(Tiers.Dht, keys.PeerId, FileTools);
         Assert.Matches(
-            "^4 tools are known, and none fits well enough: the nearest, (read_text|write)_file, has a score of 0\\.[0-9]+, below minScore 0\\.9\\.$",
+            "^4 tools are known, but none matches well enough\\. The closest, (read_text|write)_file, has a score of 0\\.[0-9]+, below minScore 0\\.9\\.$",
             plan.WhyEmpty(null, isAlone: false)
         );
     }
@@ -259,7 +259,7 @@ public class DiscoveryTests
         Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, new byte[40], Now, out _));
     }
 
-    /// <summary>As the MCP project's file server describes its own, and one more.</summary>
+    /// <summary>Three tools with descriptions from the MCP project's filesystem server, and one with a Chinese description.</summary>
     private static ToolDefinition[] FileTools { get; } =
     [
         Tool(

@@ -44,25 +44,25 @@ public class JsonSchemaTests
     [Theory]
     [InlineData("""{"properties":[]}""", "must be an object")]
     [InlineData("""[]""", "must be an object")]
-    [InlineData("""{"type":5}""", "must be a type's name")]
-    [InlineData("nonsense", "not usable")]
+    [InlineData("""{"type":5}""", "must be a type name")]
+    [InlineData("nonsense", "could not be compiled")]
     [InlineData("5", "must be an object or a boolean")]
-    [InlineData("""{"type":"objekt"}""", "'/type' names the type 'objekt'")]
-    [InlineData("""{"properties":{"a":{"type":["string","strin"]}}}""", "'/properties/a/type' names the type 'strin'")]
-    [InlineData("""{"type":[]}""", "'/type' must be a type's name")]
-    [InlineData("""{"type":"object","type":"array"}""", "not usable")]
-    [InlineData("""{"required":["a",1]}""", "'/required' must be an array of names")]
-    [InlineData("""{"properties":{"a":{"minLength":-1}}}""", "'/properties/a/minLength' must be a whole number")]
-    [InlineData("""{"maxProperties":"3"}""", "'/maxProperties' must be a whole number")]
-    [InlineData("""{"items":{"minItems":1.5}}""", "'/items/minItems' must be a whole number")]
+    [InlineData("""{"type":"objekt"}""", "Invalid type 'objekt' at '/type'")]
+    [InlineData("""{"properties":{"a":{"type":["string","strin"]}}}""", "Invalid type 'strin' at '/properties/a/type'")]
+    [InlineData("""{"type":[]}""", "'/type' must be a type name")]
+    [InlineData("""{"type":"object","type":"array"}""", "could not be compiled")]
+    [InlineData("""{"required":["a",1]}""", "'/required' must be an array of property names")]
+    [InlineData("""{"properties":{"a":{"minLength":-1}}}""", "'/properties/a/minLength' must be a non-negative integer")]
+    [InlineData("""{"maxProperties":"3"}""", "'/maxProperties' must be a non-negative integer")]
+    [InlineData("""{"items":{"minItems":1.5}}""", "'/items/minItems' must be a non-negative integer")]
     [InlineData("""{"minimum":"0"}""", "'/minimum' must be a number")]
     [InlineData("""{"exclusiveMaximum":null}""", "'/exclusiveMaximum' must be a number")]
-    [InlineData("""{"multipleOf":0}""", "'/multipleOf' must be a number above zero")]
+    [InlineData("""{"multipleOf":0}""", "'/multipleOf' must be a number greater than zero")]
     [InlineData("""{"uniqueItems":"yes"}""", "'/uniqueItems' must be true or false")]
     [InlineData("""{"format":7}""", "'/format' must be a string")]
     [InlineData("""{"enum":"a"}""", "'/enum' must be an array")]
-    [InlineData("""{"dependentRequired":{"a":"b"}}""", "'/dependentRequired/a' must be an array of names")]
-    [InlineData("""{"dependencies":{"a":[1]}}""", "'/dependencies/a' must be an array of names")]
+    [InlineData("""{"dependentRequired":{"a":"b"}}""", "'/dependentRequired/a' must be an array of property names")]
+    [InlineData("""{"dependencies":{"a":[1]}}""", "'/dependencies/a' must be an array of property names")]
     public void A_schema_that_can_not_be_trusted_is_refused_with_the_reason(string schema, string reason)
     {
         Assert.False(JsonSchema.TryCompile(schema, out _, out var error));
@@ -70,20 +70,20 @@ public class JsonSchemaTests
     }
 
     [Theory]
-    [InlineData("""{"$ref":"http://127.0.0.1:9/x.json"}""", "finds nothing")]
-    [InlineData("""{"$ref":"#/$defs/none"}""", "finds nothing")]
-    [InlineData("""{"$defs":{"a":{"$id":"https://x.example/a","type":"string"}},"properties":{"a":{"$ref":"https://x.example/a"}}}""", "finds nothing")]
+    [InlineData("""{"$ref":"http://127.0.0.1:9/x.json"}""", "Cannot resolve '$ref'")]
+    [InlineData("""{"$ref":"#/$defs/none"}""", "Cannot resolve '$ref'")]
+    [InlineData("""{"$defs":{"a":{"$id":"https://x.example/a","type":"string"}},"properties":{"a":{"$ref":"https://x.example/a"}}}""", "Cannot resolve '$ref'")]
     [InlineData(
         """{"$defs":{"a":{"$id":"https://x.example/a","$ref":"#/$defs/b","$defs":{"b":{}}},"b":false},"properties":{"a":{"$ref":"#/$defs/a"}}}""",
-        "finds nothing"
+        "Cannot resolve '$ref'"
     )]
-    [InlineData("""{"properties":{"a":{"pattern":"("}}}""", "no regular expression")]
-    [InlineData("""{"properties":{"a":{"pattern":"^[\\p{Script=Latin}.]+$"}}}""", "no regular expression")]
-    [InlineData("""{"patternProperties":{"[\\p{Script=Latin}]":{"type":"null"}},"additionalProperties":false}""", "no regular expression")]
-    [InlineData("""{"not":{"properties":{"a":{"pattern":"[\\p{Script=Latin}]"}}}}""", "no regular expression")]
-    [InlineData("""{"if":{"properties":{"a":{"pattern":"[\\p{Script=Latin}]"}}},"then":false,"else":false}""", "no regular expression")]
-    [InlineData("""{"oneOf":[{"properties":{"a":{"pattern":"[\\p{Script=Latin}]"}}},{"type":"object"}]}""", "no regular expression")]
-    [InlineData("""{"properties":{"b":{"contains":{"pattern":"[\\p{Script=Latin}]"},"maxContains":0}}}""", "no regular expression")]
+    [InlineData("""{"properties":{"a":{"pattern":"("}}}""", "not a valid .NET regular expression")]
+    [InlineData("""{"properties":{"a":{"pattern":"^[\\p{Script=Latin}.]+$"}}}""", "not a valid .NET regular expression")]
+    [InlineData("""{"patternProperties":{"[\\p{Script=Latin}]":{"type":"null"}},"additionalProperties":false}""", "not a valid .NET regular expression")]
+    [InlineData("""{"not":{"properties":{"a":{"pattern":"[\\p{Script=Latin}]"}}}}""", "not a valid .NET regular expression")]
+    [InlineData("""{"if":{"properties":{"a":{"pattern":"[\\p{Script=Latin}]"}}},"then":false,"else":false}""", "not a valid .NET regular expression")]
+    [InlineData("""{"oneOf":[{"properties":{"a":{"pattern":"[\\p{Script=Latin}]"}}},{"type":"object"}]}""", "not a valid .NET regular expression")]
+    [InlineData("""{"properties":{"b":{"contains":{"pattern":"[\\p{Script=Latin}]"},"maxContains":0}}}""", "not a valid .NET regular expression")]
     public void What_can_not_be_read_of_a_schema_refuses_nothing(string schema, string reason)
     {
         Assert.True(JsonSchema.TryCompile(schema, out var compiled, out var error), error);

@@ -8,7 +8,7 @@ using Hyperspace.Actors.Tools.Mcp;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>What the client library gets to read of an MCP server.</summary>
+/// <summary>Tests how an MCP server's output is filtered before the client library reads it.</summary>
 public class McpMessageStreamTests
 {
     private const string Answer = """{"jsonrpc":"2.0","id":7,"result":{}}""";

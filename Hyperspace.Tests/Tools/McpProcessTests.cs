@@ -7,7 +7,7 @@ public class McpProcessTests
     [SkippableFact]
     public async Task A_server_sees_nothing_of_the_peers_environment_but_what_it_needs_and_what_it_is_given()
     {
-        Skip.If(OperatingSystem.IsWindows(), "The command 'env' is needed.");
+        Skip.If(OperatingSystem.IsWindows(), "Requires the 'env' command.");
         const string Secret = "HYPERSPACE_TEST_SECRET";
         Environment.SetEnvironmentVariable(Secret, "do not tell");
         try

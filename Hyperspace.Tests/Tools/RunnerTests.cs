@@ -124,11 +124,11 @@ public sealed class RunnerTests : IDisposable
     [InlineData(
         "builtin",
         """{"type":"builtin","tool":"fetch-page","allowPrivat":true}""",
-        "There is no parameter 'provider.allowPrivat'; did you mean 'provider.allowPrivate'?"
+        "Unknown parameter 'provider.allowPrivat'. Did you mean 'provider.allowPrivate'?"
     )]
     [InlineData("builtin", """{"type":"builtin","tool":"fetch-page","allowPrivate":"yes"}""", "'provider.allowPrivate' must be true or false.")]
-    [InlineData("builtin", """{"type":"builtin","tool":"docs-read","dir":"/"}""", "There is no parameter 'provider.dir'; there are type, tool, folder.")]
-    [InlineData("http", """{"type":"http","url":"http://a","header":{}}""", "There is no parameter 'provider.header'; did you mean 'provider.headers'?")]
+    [InlineData("builtin", """{"type":"builtin","tool":"docs-read","dir":"/"}""", "Unknown parameter 'provider.dir'. Expected one of: type, tool, folder.")]
+    [InlineData("http", """{"type":"http","url":"http://a","header":{}}""", "Unknown parameter 'provider.header'. Did you mean 'provider.headers'?")]
     [InlineData("http", """{"type":"http","url":"http://a","headers":{"X-Key":1}}""", "'provider.headers' must be")]
     [InlineData("http", """{"type":"http","url":"http://a","headers":{"X Key":"k"}}""", "'provider.headers' must be")]
     public void A_provider_with_what_nobody_reads_is_refused(string type, string configuration, string said)
@@ -267,7 +267,7 @@ public sealed class RunnerTests : IDisposable
         await using var site = await Site();
         Assert.Contains("charset x-none", (await PostAsync(site, "/strange")).Error, StringComparison.Ordinal);
         Assert.Contains("charset x-none", string.Concat(await StreamAsync(site, "/strange")), StringComparison.Ordinal);
-        Assert.Contains("image/png, which is no text to stream", string.Concat(await StreamAsync(site, "/picture")), StringComparison.OrdinalIgnoreCase);
+        Assert.Contains("image/png, which cannot be streamed as text", string.Concat(await StreamAsync(site, "/picture")), StringComparison.OrdinalIgnoreCase);
         Assert.StartsWith(ErrorCodes.TooLarge, (await PostAsync(site, "/huge")).Error, StringComparison.Ordinal);
     }
 

@@ -15,13 +15,13 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>What the server behind a tool is told of a call, and that it can check it.</summary>
+/// <summary>Tests the call metadata that is sent to a tool's HTTP server, and that the server can verify its signature.</summary>
 public partial class SignedRequestsTests
 {
     private const string Parameters = """{"numbers":[1,2]}""";
     private static readonly ToolDefinition Tool = new("sum", "Adds.", [], "{}", Amount.MicroUsdc(1000), 0);
 
-    /// <summary>RFC 9421, B.2.6: Ed25519 gives the same signature to everybody.</summary>
+    /// <summary>Uses the test vector from RFC 9421, B.2.6. Ed25519 signatures are deterministic.</summary>
     [Fact]
     public void The_signature_base_is_that_of_the_standard()
     {
@@ -55,7 +55,7 @@ public partial class SignedRequestsTests
         Assert.Equal(Parameters, sent.Body);
     }
 
-    /// <summary>The sample of docs/tools.md, run by Node.js on a request as a peer sends it.</summary>
+    /// <summary>Runs the sample from docs/tools.md in Node.js against a request that a peer sent.</summary>
     [ThoroughFact]
     public async Task The_documented_check_takes_the_peers_requests_and_no_others()
     {

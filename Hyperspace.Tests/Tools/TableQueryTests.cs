@@ -62,12 +62,12 @@ public sealed class TableQueryTests : IDisposable
     }
 
     [Theory]
-    [InlineData("/etc/passwd", "outside of the folders")]
-    [InlineData("../x.csv", "outside of the folders")]
+    [InlineData("/etc/passwd", "outside the folders")]
+    [InlineData("../x.csv", "outside the folders")]
     [InlineData(".ssh/hidden.csv", "hidden")]
-    [InlineData("link.csv", "a link")]
-    [InlineData("data/own.csv", "own data")]
-    [InlineData("none.csv", "There are: sales.csv, t.db")]
+    [InlineData("link.csv", "cannot read hidden files, links")]
+    [InlineData("data/own.csv", "the peer's data directory")]
+    [InlineData("none.csv", "Available files: sales.csv, t.db")]
     public async Task Only_files_of_open_folders_are_read(string file, string why)
     {
         var run = await RunAsync(new { file });
@@ -78,7 +78,7 @@ public sealed class TableQueryTests : IDisposable
     [Fact]
     public async Task A_wrong_query_is_told_what_there_is() =>
         Assert.Contains(
-            "no such column: town'. There is: data(name, city",
+            "no such column: town'. Available tables: data(name, city",
             (await RunAsync(new { file = "sales.csv", sql = "SELECT town FROM data" })).Error,
             StringComparison.Ordinal
         );

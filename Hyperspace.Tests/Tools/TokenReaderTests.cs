@@ -38,7 +38,7 @@ public class TokenReaderTests
         {
             token = await reader.ReadAsync(CancellationToken.None);
         } while (token is { Error: null });
-        Assert.Contains("a line has more than", token!.Error, StringComparison.Ordinal);
+        Assert.Contains("a line exceeds", token!.Error, StringComparison.Ordinal);
         Assert.Null(await reader.ReadAsync(CancellationToken.None));
     }
 

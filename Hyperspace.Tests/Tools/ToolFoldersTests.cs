@@ -23,7 +23,7 @@ public sealed class ToolFoldersTests : IDisposable
 
         var folders = new ToolFolders([At(folder)], At(data));
         Assert.NotNull(folders.Find("open.csv").Path);
-        Assert.Contains("own data", folders.Find("data/own.csv").Refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains("the peer's data directory", folders.Find("data/own.csv").Refusal?.Message, StringComparison.Ordinal);
         Assert.Equal(["open.csv"], folders.FilesIn(At(folder)).Select(folders.NameOf));
     }
 

@@ -112,7 +112,7 @@ public class ToolRegistryStateTests
         );
         Assert.Equal(["server.read"], decision.Names);
         Assert.Contains(
-            "'research' is not offered. The bridge can't run it: it runs only as a task.",
+            "'research' was not registered. The bridge cannot run this tool: it runs only as a task.",
             decision.Skipped.Single().Message,
             StringComparison.Ordinal
         );
@@ -172,7 +172,7 @@ public class ToolRegistryStateTests
     [Fact]
     public void Pins_of_earlier_builds_are_taken_over()
     {
-        // As a build before this rule journalled it.
+        // The pin as persisted by a build that predates the current pinning rule.
         const string Pin = "97c9b6faea700a1bc2eeb583b54e1410b05f00b6efd7867d2a76f34f148b6f59";
         var attach = Attach("x", "server") with { Listed = [new McpTool("read", "does", """{"type":"object","required":["b","a"]}""")] };
         var state = PersistAndReply(ToolRegistryState.Empty, attach);
@@ -251,7 +251,7 @@ public class ToolRegistryStateTests
         var free = Attach("x", "server", "read", "write") with { Price = Amount.MicroUsdc(0) };
         var omitted = free with { IsPriceOmitted = true };
         var priced = PersistAndReply(PersistAndReply(ToolRegistryState.Empty, omitted), Attach("x", "server", "read"));
-        Assert.Contains("'server.read' is offered for 0.000001 USDC", priced.Decide(omitted).Refusal!.Message, StringComparison.Ordinal);
+        Assert.Contains("'server.read' is already registered at 0.000001 USDC", priced.Decide(omitted).Refusal!.Message, StringComparison.Ordinal);
         Assert.NotNull(priced.Decide(omitted with { Wanted = ["write"] }).Refusal);
         Assert.Null(PersistAndReply(priced, free).Decide(omitted).Refusal);
     }

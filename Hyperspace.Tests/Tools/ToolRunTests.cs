@@ -19,13 +19,13 @@ using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>What becomes of a result on its way: from an MCP server's answer over the wire to the API.</summary>
+/// <summary>Tests how a tool result is converted from an MCP server's response, sent over the wire and returned by the API.</summary>
 public class ToolRunTests
 {
     private const int LargestFrame = 4 * 1024 * 1024;
     private const string Odd = """{"a":"half \ud83d pair"}""";
 
-    /// <summary>Blocks as servers write them; the data of the last two is no base64 and stays what it is.</summary>
+    /// <summary>Content blocks as servers send them. The data of the last two is not base64 and must be preserved as is.</summary>
     public static TheoryData<string> Blocks =>
         [
             """{"type":"text","text":"Grüße 👋"}""",
@@ -168,7 +168,7 @@ public class ToolRunTests
         });
     }
 
-    /// <summary>Results that parsers take and then fail to read or to write.</summary>
+    /// <summary>Covers results that parse successfully but can throw when they are later read or serialized.</summary>
     [Theory]
     [InlineData("""{"content":[{"type":"text","text":"half \ud83d pair"}]}""", "half \ufffd pair")]
     [InlineData("""{"content":[{"type":"text","text":"said"}],"structuredContent":{"a":"\uDC00"}}""", "said")]
@@ -253,7 +253,7 @@ public class ToolRunTests
             LeftOut = run.LeftOut ?? "",
         };
 
-    /// <summary>The run as a peer gets it that called the tool from elsewhere.</summary>
+    /// <summary>Returns the result as a remote caller receives it.</summary>
     private static ToolRun Overseas(ToolRun run)
     {
         var frame = new ToolInvocationFrame { Outcome = OutcomeOf(run) }.ToByteArray();
@@ -261,7 +261,7 @@ public class ToolRunTests
         return ToolRun.Of(ToolInvocationFrame.Parser.ParseFrom(frame).Outcome);
     }
 
-    /// <summary>Writes an outcome as <c>tool.invoke</c> and <c>/pay</c> do.</summary>
+    /// <summary>Asserts that an outcome can be serialized as <c>tool.invoke</c> and <c>/pay</c> serialize it.</summary>
     private static void Written(ToolOutcome outcome)
     {
         var run = ToolRun.Of(outcome);

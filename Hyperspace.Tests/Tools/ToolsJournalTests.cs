@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>The bytes of the registry's journal, frozen: a journal that was written once must be readable for ever.</summary>
+/// <summary>Freezes the serialized format of the tool registry's journal, because existing journals must stay readable.</summary>
 public class ToolsJournalTests
 {
     private static readonly ToolAdded Tool = new(

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Tools;
 
-/// <summary>Against a site of loopback that answers in the shapes that MediaWiki and SearXNG document.</summary>
+/// <summary>Tests the web research tool against a loopback site that uses the documented response formats of MediaWiki and SearXNG.</summary>
 public sealed class WebResearchTests : IDisposable
 {
     private readonly FetchPage _pages = new();
@@ -44,7 +44,7 @@ public sealed class WebResearchTests : IDisposable
         );
         var run = await RunAsync(new Uri(search.Urls.First() + "/search"), "zebras");
         Assert.Contains(
-            "1 pages were found, and none could be read. The page can't be fetched: '127.0.0.1' is not a public address",
+            "The search found 1 pages, but none could be read. Could not fetch the page: '127.0.0.1' is not a public address",
             run.Error,
             StringComparison.Ordinal
         );
@@ -55,13 +55,13 @@ public sealed class WebResearchTests : IDisposable
     {
         await using var site = await LoopbackSite.StartAsync(site => site.MapGet("/search", () => Results.Text("<html>", "text/html")));
         var run = await RunAsync(new Uri(site.Urls.First() + "/search"), "zebras");
-        Assert.Contains("does not answer as a search that is known here does", run.Error, StringComparison.Ordinal);
+        Assert.Contains("did not return a supported search response", run.Error, StringComparison.Ordinal);
     }
 
     private static Task<WebApplication> SiteAsync() =>
         LoopbackSite.StartAsync(site =>
         {
-            // https://www.mediawiki.org/wiki/API:Search, as a generator; all words must be on a page, unless OR is between them.
+            // Mimics https://www.mediawiki.org/wiki/API:Search used as a generator. A page must contain all words unless they are joined with OR.
             site.MapGet("/w/api.php", (string gsrsearch, HttpRequest request) =>
                 Results.Text(
                     gsrsearch.Contains(" OR ", StringComparison.Ordinal)

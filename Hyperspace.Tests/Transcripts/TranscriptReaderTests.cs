@@ -7,8 +7,8 @@ using Hyperspace.Host.Cli.Transcripts;
 namespace Hyperspace.Tests.Transcripts;
 
 /// <summary>
-/// Reads what Claude Code 2.1.356 and Codex 0.177.3 wrote, whose model was played by a local program; lines that are not read are left out of the
-/// files. The traces are written by hand, after OpenTelemetry's conventions.
+/// Tests with transcripts from Claude Code 2.1.356 and Codex 0.177.3, recorded with a local program in place of the model. Lines that the reader ignores were
+/// removed from the files. The traces are handwritten and follow the OpenTelemetry conventions.
 /// </summary>
 public class TranscriptReaderTests
 {
@@ -143,7 +143,7 @@ public class TranscriptReaderTests
     {
         foreach (var file in new[] { ClaudeCode, Codex, Encoding.UTF8.GetBytes(Traces) })
         {
-            // A changed byte, and a piece of the file at another place.
+            // Change one byte, and copy a slice of the file to another position.
             var damaged = file.ToArray();
             damaged[at % file.Length] = """{}[]",:0n\"""u8[with % 10];
             var piece = damaged.AsSpan(from % file.Length);

@@ -122,7 +122,7 @@ public class ConnectionGuardianTests : PatientTestKit
     private IActorRef Connections(ISwitch network) =>
         Sys.ActorOf(Props.Create(() => new ConnectionGuardian(network, NullLoggerFactory.Instance)), "connections");
 
-    /// <summary>A network in which no dial ever ends by itself.</summary>
+    /// <summary>A switch whose dials never complete unless they are canceled.</summary>
     private sealed class StuckSwitch : ISwitch
     {
         private readonly InMemorySwitch _nobody = new InMemoryNetwork().Add(1);

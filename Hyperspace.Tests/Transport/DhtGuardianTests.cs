@@ -139,7 +139,7 @@ public class DhtGuardianTests : PatientTestKit
         }
     }
 
-    /// <summary>A DHT in which no query ever ends by itself.</summary>
+    /// <summary>A DHT whose queries never complete unless they are canceled.</summary>
     private sealed class StuckRouting : IContentRouting
     {
         public int RoutingTableSize => 0;

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
 
-/// <summary>The death of any actor of the transport is nobody else's: an open stream, a call, a subscription and the other actors go on.</summary>
+/// <summary>Tests that the crash of any transport actor does not affect open streams, calls, subscriptions or the other actors.</summary>
 public class IndependenceTests : PatientTestKit
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
@@ -95,7 +95,7 @@ public class IndependenceTests : PatientTestKit
         for (var read = 0; read < back.Length; )
         {
             var count = await stream.ReadAsync(back.AsMemory(read), timeout.Token);
-            Assert.True(count > 0, "The stream ended.");
+            Assert.True(count > 0, "The stream ended before the echo was complete.");
             read += count;
         }
 

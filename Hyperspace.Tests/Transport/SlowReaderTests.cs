@@ -9,14 +9,16 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
 
-/// <summary>Measures the whole process: no other test may run meanwhile.</summary>
+/// <summary>A collection for tests that measure the whole process and therefore must not run in parallel with other tests.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class WholeProcess
 {
     public const string Name = "whole process";
 }
 
-/// <summary>Whoever stops reading stops being written to: memory stays, and so does everybody else's service.</summary>
+/// <summary>
+/// Tests backpressure: writes to a reader that stops reading are held back or dropped, so memory stays bounded and other readers are unaffected.
+/// </summary>
 [Collection(WholeProcess.Name)]
 public class SlowReaderTests : PatientTestKit
 {
@@ -53,7 +55,7 @@ public class SlowReaderTests : PatientTestKit
 
         var growth = Memory() - before;
         Assert.All(writers, writer => Assert.False(writer.IsCompleted));
-        Assert.True(taken <= streams * 512L * 1024, $"{taken} bytes were taken off the writers although nobody reads.");
+        Assert.True(taken <= streams * 512L * 1024, $"{taken} bytes were accepted from the writers although the receiver never reads.");
         Assert.True(growth < Bound, $"Memory grew by {growth >> 20} MiB.");
         await stop.CancelAsync();
         await Task.WhenAll(writers);
@@ -68,7 +70,7 @@ public class SlowReaderTests : PatientTestKit
         await using var honest = await TestSwitch.StartAsync();
         await using var deaf = await TestSwitch.StartAsync();
 
-        // The messages that are kept for whoever may ask are another bound, of 64 MiB a peer: out of the way here.
+        // The message history has a separate limit of 64 MiB per peer. Reduce it so that it does not affect the measurement.
         var parameters = new GossipSubParameters { MaxHistoryBytes = 1 << 20 };
         await using var pubSub = new GossipSubService(
             publisher.Switch,
@@ -96,7 +98,7 @@ public class SlowReaderTests : PatientTestKit
 
         for (var i = 0; i < Messages; i++)
         {
-            // At the pace of the one who reads.
+            // Publish at the pace of the subscriber that reads.
             await Eventually.TrueAsync(() => i - Volatile.Read(ref received) < 16, (int)Timeout.TotalSeconds);
             MemoryMarshal.Write(data, in i);
             await pubSub.PublishAsync("topic", data);
@@ -104,7 +106,7 @@ public class SlowReaderTests : PatientTestKit
 
         await Eventually.TrueAsync(() => Volatile.Read(ref received) == Messages, (int)Timeout.TotalSeconds);
         var growth = Memory() - before;
-        Assert.True(pubSub.Dropped > Messages / 2, $"{pubSub.Dropped} messages were dropped.");
+        Assert.True(pubSub.Dropped > Messages / 2, $"Only {pubSub.Dropped} messages were dropped.");
         Assert.True(growth < Bound, $"Memory grew by {growth >> 20} MiB.");
         await publisher.Ping.PingAsync(deaf.PeerId);
     }
@@ -135,7 +137,7 @@ public class SlowReaderTests : PatientTestKit
         Assert.InRange(((ActorRefWithCell)sleeper).Underlying.NumberOfMessages, TransportLimits.WaitingMessages / 2, TransportLimits.WaitingMessages);
         wake.Set();
         await Eventually.TrueAsync(() => ((ActorRefWithCell)sleeper).Underlying.NumberOfMessages == 0, (int)Timeout.TotalSeconds);
-        Assert.True(blocked.Value < Messages, "Nothing was dropped.");
+        Assert.True(blocked.Value < Messages, "No messages were dropped.");
     }
 
     private static async Task OfferAsync(ISwitch network, PeerId peer, long bytes, Action<int> taken, CancellationToken stop)
@@ -152,16 +154,16 @@ public class SlowReaderTests : PatientTestKit
         }
         catch (OperationCanceledException)
         {
-            // The offer ends with the test.
+            // The test cancels the write when it ends.
         }
     }
 
-    /// <summary>What the process holds after a collection, in bytes.</summary>
+    /// <summary>Returns the size of the managed heap after a full collection, in bytes.</summary>
     private static long Memory()
     {
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 
-        // Not the working set: after hundreds of other tests the collector keeps room of its own at hand.
+        // The working set is unsuitable, because after hundreds of other tests the garbage collector retains spare memory.
         return GC.GetTotalMemory(forceFullCollection: false);
     }
 

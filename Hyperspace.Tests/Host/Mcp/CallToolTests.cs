@@ -6,7 +6,7 @@ using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Tests.Host.Mcp;
 
-/// <summary>When the same call is the same purchase, and when it is another one.</summary>
+/// <summary>Tests when a repeated call reuses its idempotency key and when it is a new purchase.</summary>
 public class CallToolTests
 {
     private static readonly JsonElement None = JsonElement.Parse("{}");
@@ -48,7 +48,7 @@ public class CallToolTests
 
     private static ToolResult Result(bool ok, decimal cost) => new(ok, "content", null, [], false, null, ok ? null : "It failed.", 1, cost, 0, null, 1);
 
-    /// <summary>A peer's API that answers calls of tools as it is told, and notes their keys.</summary>
+    /// <summary>A fake peer API that returns scripted responses to tool calls and records their idempotency keys.</summary>
     private sealed class ScriptedApi : IHyperspaceApi
     {
         private readonly Queue<object> _answers;
@@ -74,7 +74,7 @@ public class CallToolTests
                     var answer = _answers.Dequeue();
                     return answer is Exception refused ? throw refused : Task.FromResult((TResult)answer);
                 default:
-                    throw new ArgumentException($"{request.GetType().Name} is not expected.");
+                    throw new ArgumentException($"Unexpected request: {request.GetType().Name}.");
             }
         }
     }

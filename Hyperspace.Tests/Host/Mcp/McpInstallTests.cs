@@ -16,17 +16,17 @@ public sealed class McpInstallTests : IDisposable
         await File.WriteAllTextAsync(file, """{"theme":"dark","mcpServers":{"other":{"command":"x"}}}""");
         var told = await RunAsync("claude", "--yes");
         Assert.Equal(0, told.ExitCode);
-        Assert.Contains("Changed file", told.Output, StringComparison.Ordinal);
+        Assert.Contains("existing file", told.Output, StringComparison.Ordinal);
         var configuration = JsonNode.Parse(await File.ReadAllTextAsync(file))!;
         Assert.Equal("dark", configuration["theme"]!.ToString());
         Assert.Equal("x", configuration["mcpServers"]!["other"]!["command"]!.ToString());
         Assert.Contains("mcp", configuration["mcpServers"]!["hyperspace"]!["args"]!.AsArray().Select(a => a!.ToString()));
-        Assert.Contains("has it already", (await RunAsync("claude", "--yes")).Output, StringComparison.Ordinal);
+        Assert.Contains("is already configured", (await RunAsync("claude", "--yes")).Output, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("cursr", 2, "did you mean 'cursor'?")]
-    [InlineData("cursor", 1, "add --yes")]
+    [InlineData("cursr", 2, "Did you mean 'cursor'?")]
+    [InlineData("cursor", 1, "Pass --yes")]
     public async Task Nothing_is_written_for_a_wrong_name_or_without_a_yes(string client, int exitCode, string words)
     {
         var told = await RunAsync(client);
@@ -41,10 +41,10 @@ public sealed class McpInstallTests : IDisposable
     [InlineData("vscode", ".config/Code/User/mcp.json", "servers")]
     public async Task A_client_without_a_configuration_gets_one(string client, string file, string member)
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "Other systems keep them elsewhere.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "The configuration paths are different on other operating systems.");
         var told = await RunAsync(client, "--yes");
         Assert.True(told.ExitCode == 0, told.Errors);
-        Assert.Contains("New file", told.Output, StringComparison.Ordinal);
+        Assert.Contains("new file", told.Output, StringComparison.Ordinal);
         var configuration = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(_home.FullName, file)))!;
         Assert.NotNull(configuration[member]!["hyperspace"]!["command"]);
     }
@@ -56,7 +56,7 @@ public sealed class McpInstallTests : IDisposable
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
         await File.WriteAllTextAsync(file, "{ /* mine */ }");
         var told = await RunAsync("cursor", "--yes");
-        Assert.Contains("by hand", told.Errors, StringComparison.Ordinal);
+        Assert.Contains("manually", told.Errors, StringComparison.Ordinal);
         Assert.Contains("\"hyperspace\": {", told.Output, StringComparison.Ordinal);
         Assert.Equal("{ /* mine */ }", await File.ReadAllTextAsync(file));
     }

@@ -7,7 +7,7 @@ using Hyperspace.Tests.Tools.Invocation;
 
 namespace Hyperspace.Tests.Host.Mcp;
 
-/// <summary><c>hyperspace mcp</c> as an MCP client starts it, on a data directory that no peer runs on.</summary>
+/// <summary>Runs <c>hyperspace mcp</c> as an MCP client would, on a data directory with no running peer.</summary>
 public sealed class StdioFrontTests(PaidPeerFixture seller) : IClassFixture<PaidPeerFixture>, IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
@@ -39,7 +39,7 @@ public sealed class StdioFrontTests(PaidPeerFixture seller) : IClassFixture<Paid
     public async Task It_greets_at_once_starts_a_peer_and_goes_on_after_the_peer_was_killed()
     {
         Assert.Equal("2025-11-25", (await AskAsync("initialize", new() { ["protocolVersion"] = "2025-11-25" }))["protocolVersion"]!.ToString());
-        Assert.False(File.Exists(Path.Combine(_directory.FullName, PeerLocation.UrlFileName)), "The greeting waited for the peer.");
+        Assert.False(File.Exists(Path.Combine(_directory.FullName, PeerLocation.UrlFileName)), "The initialize response waited for the peer to start.");
         Assert.Contains("1 USDC left", await StatusAsync(), StringComparison.Ordinal);
 
         var before = await _api.CallAsync(new NodeInfo());
@@ -50,7 +50,7 @@ public sealed class StdioFrontTests(PaidPeerFixture seller) : IClassFixture<Paid
         Assert.Equal(before.PeerId, after.PeerId);
         Assert.NotEqual(before.ProcessId, after.ProcessId);
 
-        // What is no message is answered, and does not end the connection.
+        // A line that is not JSON gets a parse error and does not close the connection.
         await _front.StandardInput.WriteLineAsync("nonsense");
         Assert.Equal(-32700, (await ReadAsync())["error"]!["code"]!.GetValue<int>());
         Assert.Empty((await AskAsync("ping", [])).AsObject());
@@ -64,7 +64,7 @@ public sealed class StdioFrontTests(PaidPeerFixture seller) : IClassFixture<Paid
         await StatusAsync();
         await _api.CallAsync(new NodeConnect(seller.Peer.Address.ToString()));
 
-        // The seller tells what it offers just after it was connected.
+        // The seller announces its tools shortly after the connection is established.
         await Eventually.TrueAsync(async () => (await CallAsync("find_tools", new() { ["task"] = "slow" })).Contains("slow (0.01", StringComparison.Ordinal));
         using var gate = seller.Tool.Close();
         var served = seller.Tool.Served;
@@ -107,7 +107,7 @@ public sealed class StdioFrontTests(PaidPeerFixture seller) : IClassFixture<Paid
         return answer["result"] ?? throw new InvalidOperationException(answer.ToJsonString());
     }
 
-    /// <summary>Every line is a message, whatever the log says.</summary>
+    /// <summary>Reads the next line of standard output, which must be a JSON message at any log level.</summary>
     private async Task<JsonNode> ReadAsync()
     {
         using var deadline = new CancellationTokenSource(Timeout);

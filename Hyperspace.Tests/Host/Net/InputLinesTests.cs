@@ -12,7 +12,7 @@ public class InputLinesTests
     [Property]
     public Property Lines_are_what_stands_between_newlines_however_the_bytes_come(NonEmptyArray<byte> bytes, PositiveInt piece)
     {
-        // Few values, so that newlines are common.
+        // Use a small alphabet so that newlines are frequent.
         var input = bytes.Get.Select(b => (byte)(b % 4 == 0 ? '\n' : 'a' + (b % 4))).ToArray();
         var expected = System.Text.Encoding.ASCII.GetString(input).Split('\n').Where(l => l.Length > 0).Select(l => l.Length > Max ? null : l);
         using var stream = new Pieces(input, piece.Get);

@@ -3,7 +3,7 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Tests.Host.Net;
 
-/// <summary>Two <c>hyperspace net</c> processes that do everything that the commands offer.</summary>
+/// <summary>Exercises every command between two <c>hyperspace net</c> processes.</summary>
 public sealed class NetCommandsTests : IAsyncLifetime
 {
     private JsonLinesPeer _one = null!;
@@ -100,9 +100,9 @@ public sealed class NetCommandsTests : IAsyncLifetime
         Assert.Equal(received.GetProperty("count").GetInt64() * 256, received.GetProperty("bytes").GetInt64());
         Assert.True(received.GetProperty("p50Ms").GetDouble() > 0);
 
-        // quit does not wait for it, and it is told.
+        // quit does not wait for the publish command, which fails with a shutdown error.
         await _one.CallAsync("quit");
-        Assert.Contains("stops", (await Assert.ThrowsAsync<InvalidOperationException>(() => publishing)).Message, StringComparison.Ordinal);
+        Assert.Contains("shutting down", (await Assert.ThrowsAsync<InvalidOperationException>(() => publishing)).Message, StringComparison.Ordinal);
         Assert.Equal(0, await _one.EndAsync());
     }
 

@@ -5,10 +5,10 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Tests.Host.Net;
 
-/// <summary>How the program begins, ends, and takes what makes no sense.</summary>
+/// <summary>Tests startup, shutdown and invalid input of <c>hyperspace net</c>.</summary>
 public class NetSessionTests
 {
-    // rust-libp2p's examples print it for their secret key seed 0.
+    // The peer ID that the rust-libp2p examples print for secret key seed 0.
     private const string PeerOfSeedZero = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 
     [Fact]
@@ -39,20 +39,20 @@ public class NetSessionTests
     [InlineData("nonsense", null, "JSON object")]
     [InlineData("null", null, "JSON object")]
     [InlineData("[1]", null, "JSON object")]
-    [InlineData("""{"id":7}""", "7", "is no command; give one of dial")]
-    [InlineData("""{"id":7,"cmd":"explode"}""", "7", "is no command; give one of dial")]
-    [InlineData("""{"id":"x","cmd":"dial"}""", "\"x\"", "ma: give it")]
-    [InlineData("""{"id":7,"cmd":"dial","ma":5}""", "7", "ma: the value is of another kind")]
-    [InlineData("""{"id":7,"cmd":"dial","ma":"here"}""", "7", "'here' is not a multiaddr")]
+    [InlineData("""{"id":7}""", "7", "unknown command ''. Use one of: dial")]
+    [InlineData("""{"id":7,"cmd":"explode"}""", "7", "unknown command 'explode'. Use one of: dial")]
+    [InlineData("""{"id":"x","cmd":"dial"}""", "\"x\"", "ma: this field is required")]
+    [InlineData("""{"id":7,"cmd":"dial","ma":5}""", "7", "ma: the value has the wrong type")]
+    [InlineData("""{"id":7,"cmd":"dial","ma":"here"}""", "7", "invalid multiaddr 'here'")]
     [InlineData("""{"id":7,"cmd":"dial","ma":"/ip4/127.0.0.1/tcp/1"}""", "7", "/ip4/127.0.0.1/tcp/1")]
-    [InlineData("""{"id":7,"cmd":"ping","peer":"me"}""", "7", "'me' is not a peer id")]
-    [InlineData("""{"id":7,"cmd":"publish","topic":"t","size":1,"cuont":5}""", "7", "There is no field 'cuont'; did you mean 'count'?")]
-    [InlineData("""{"id":7,"cmd":"ping","peer":"12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN"}""", "7", "dial one first")]
-    [InlineData("""{"id":7,"cmd":"ping","peer":"12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN","count":0}""", "7", "count: give a whole number from 1")]
-    [InlineData("""{"id":7,"cmd":"publish","topic":"t"}""", "7", "data: give it")]
-    [InlineData("""{"id":7,"cmd":"publish","topic":"t","size":1,"rate":-1}""", "7", "rate: give")]
-    [InlineData("""{"id":7,"cmd":"publish","topic":"t","size":2000000}""", "7", "size: give")]
-    [InlineData("""{"id":7,"cmd":"received","topic":"t"}""", "7", "not subscribed to quietly")]
+    [InlineData("""{"id":7,"cmd":"ping","peer":"me"}""", "7", "invalid peer id 'me'")]
+    [InlineData("""{"id":7,"cmd":"publish","topic":"t","size":1,"cuont":5}""", "7", "Unknown field 'cuont'. Did you mean 'count'?")]
+    [InlineData("""{"id":7,"cmd":"ping","peer":"12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN"}""", "7", "Dial the peer by address first")]
+    [InlineData("""{"id":7,"cmd":"ping","peer":"12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN","count":0}""", "7", "count: expected an integer from 1")]
+    [InlineData("""{"id":7,"cmd":"publish","topic":"t"}""", "7", "data: one of data, dataBase64 or size is required")]
+    [InlineData("""{"id":7,"cmd":"publish","topic":"t","size":1,"rate":-1}""", "7", "rate: expected")]
+    [InlineData("""{"id":7,"cmd":"publish","topic":"t","size":2000000}""", "7", "size: expected")]
+    [InlineData("""{"id":7,"cmd":"received","topic":"t"}""", "7", "no quiet subscription")]
     [InlineData("""{"id":7,"cmd":"unsubscribe","topic":"t"}""", "7", "not subscribed to")]
     [InlineData("""{"id":7,"cmd":"dht.put","key":"no-namespace","value":"1"}""", "7", "namespace")]
     [InlineData("""{"id":7,"cmd":"dht.provide","keyBase64":"AAAA"}""", "7", "34 bytes")]
@@ -72,7 +72,7 @@ public class NetSessionTests
         using var output = new MemoryStream();
         await RunAsync(new string('x', NetSession.MaxLine + 1) + "\n{\"id\":1,\"cmd\":\"peers\"}\n{\"id\":2,\"cmd\":\"quit\"}", output);
         var lines = Lines(output);
-        Assert.Contains("longer than", lines[1].GetProperty("error").GetString(), StringComparison.Ordinal);
+        Assert.Contains("The line exceeds", lines[1].GetProperty("error").GetString(), StringComparison.Ordinal);
         Assert.Contains(lines, l => l.GetRawText() == """{"id":1,"ok":true,"peers":[]}""");
         Assert.Equal("""{"id":2,"ok":true}""", lines[^1].GetRawText());
     }
@@ -80,7 +80,7 @@ public class NetSessionTests
     [SkippableFact]
     public async Task No_akka_is_loaded()
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "What a process has loaded is read from /proc.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "This test reads the loaded assemblies from /proc.");
         await using var peer = await NetProcess.StartAsync();
         await peer.CallAsync("publish", new { topic = "t", data = "x" });
         await peer.CallAsync("dht.put", new { key = "/a/b", value = "c" });

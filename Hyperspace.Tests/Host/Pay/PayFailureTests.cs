@@ -11,7 +11,7 @@ using Payer = Hyperspace.Tests.Micropayments.Charge.Payer;
 
 namespace Hyperspace.Tests.Host.Pay;
 
-/// <summary>A tool at /pay that fails costs nothing, and that buys nobody free work.</summary>
+/// <summary>Verifies that failed tool calls at /pay are refunded, and that refunds cannot be abused to get free work.</summary>
 public sealed class PayFailureTests : IAsyncLifetime
 {
     private readonly Payer _payer = new();
@@ -80,11 +80,11 @@ public sealed class PayFailureTests : IAsyncLifetime
         using var served = await _shop.PostAsync(mpp: _payer.Mpp(again.Challenge()), key: "k");
         Assert.Equal(HttpStatusCode.OK, served.StatusCode);
 
-        // What was given back buys nothing after a restart, when its answer is gone; the client is asked to pay.
+        // After a restart the cached response is gone. The refunded credential is rejected and the client must pay again.
         await _shop.RestartAsync();
         using var late = await _shop.PostAsync(mpp: credential);
         Assert.Equal(HttpStatusCode.PaymentRequired, late.StatusCode);
-        Assert.Contains("given back", await late.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("was refunded", await late.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -102,7 +102,7 @@ public sealed class PayFailureTests : IAsyncLifetime
         }
 
         Assert.Equal([.. Enumerable.Repeat(HttpStatusCode.BadGateway, ChannelLimits.RefundsPerWindow), HttpStatusCode.OK], statuses);
-        Assert.Contains("The price was not given back", last, StringComparison.Ordinal);
+        Assert.Contains("The payment was not refunded", last, StringComparison.Ordinal);
         Assert.Equal(1000UL, (await ViewAsync()).Unsettled.MicroUnits);
     }
 

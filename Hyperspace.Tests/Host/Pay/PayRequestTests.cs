@@ -6,7 +6,7 @@ using Hyperspace.Tests.Micropayments.Charge;
 
 namespace Hyperspace.Tests.Host.Pay;
 
-/// <summary>What requests at /pay may look like: a query for parameters, a page in a browser, text that is none.</summary>
+/// <summary>Tests request handling at /pay: query string parameters, cross-origin browser requests and invalid Unicode.</summary>
 public sealed class PayRequestTests : IAsyncLifetime
 {
     private readonly Payer _payer = new();
@@ -111,12 +111,12 @@ public sealed class PayRequestTests : IAsyncLifetime
     }
 }
 
-/// <summary>What a 402 response asks for.</summary>
+/// <summary>Reads the payment headers of a 402 response.</summary>
 internal static class PaymentHeaders
 {
-    /// <summary>By MPP.</summary>
+    /// <summary>Returns the MPP challenge.</summary>
     public static string Challenge(this HttpResponseMessage response) => response.Headers.GetValues("WWW-Authenticate").Single();
 
-    /// <summary>By x402.</summary>
+    /// <summary>Returns the x402 payment requirements.</summary>
     public static string Required(this HttpResponseMessage response) => response.Headers.GetValues("PAYMENT-REQUIRED").Single();
 }

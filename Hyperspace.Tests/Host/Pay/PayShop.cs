@@ -27,8 +27,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Tests.Host.Pay;
 
 /// <summary>
-/// What sells tools over HTTP, whole but for the network and the chain: real journals, actors and Kestrel. Its tool <c>echo</c>
-/// counts its runs; <c>other</c> is the same at another route.
+/// A seller of tools over HTTP with real journals, actors and Kestrel, but with no peer network and a fake chain. The <c>echo</c> tool counts its runs, and
+/// <c>other</c> is the same tool on a different route.
 /// </summary>
 internal sealed class PayShop : IAsyncDisposable
 {
@@ -46,7 +46,7 @@ internal sealed class PayShop : IAsyncDisposable
 
     public IActorRef Charges => _engine.Get<ActorKeys.Charges>();
 
-    /// <summary>From now on the journal of payments takes nothing, or takes all again.</summary>
+    /// <summary>Makes every write to the payment journal fail, or restores normal writes.</summary>
     public void SetFull(bool isFull) => _engine.SetFull("payments.db", isFull);
 
     public HttpClient Client { get; } = new(new SocketsHttpHandler { MaxConnectionsPerServer = 32 });
@@ -75,7 +75,7 @@ internal sealed class PayShop : IAsyncDisposable
         return shop;
     }
 
-    /// <summary>Ends what a process's end would end, and starts it again on the same data.</summary>
+    /// <summary>Simulates a process restart with the same data directory.</summary>
     public async Task RestartAsync()
     {
         await _server!.DisposeAsync();
@@ -175,7 +175,7 @@ internal sealed class PayShop : IAsyncDisposable
     ) => new(new ToolDefinition(name, "Says it again – twice", [], schema, Amount.MicroUsdc(micro)), new ToolProvider("echo", "{}"));
 }
 
-/// <summary>Says its parameters again, when the test lets it.</summary>
+/// <summary>A tool runner that echoes its parameters once the test opens its gate.</summary>
 internal sealed class EchoRunner : IToolRunner
 {
     private int _runs;
@@ -184,15 +184,15 @@ internal sealed class EchoRunner : IToolRunner
 
     public int Runs => _runs;
 
-    /// <summary>Runs wait for this.</summary>
+    /// <summary>The gate that each run waits for.</summary>
     public TaskCompletionSource Gate { get; set; } = Open();
 
     public Refusal? Unready { get; set; }
 
-    /// <summary>What runs give; unless set, their number and parameters.</summary>
+    /// <summary>The result of each run, or null to return the run number and the parameters.</summary>
     public ToolRun? Answer { get; set; }
 
-    /// <summary>What runs throw; null: nothing.</summary>
+    /// <summary>The exception that each run throws, or null if runs do not throw.</summary>
     public Exception? Defect { get; set; }
 
     public static TaskCompletionSource Open()

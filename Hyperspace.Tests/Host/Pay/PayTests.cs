@@ -14,7 +14,7 @@ using Hyperspace.Tests.Micropayments.Charge;
 
 namespace Hyperspace.Tests.Host.Pay;
 
-/// <summary>Tools sold at /pay: what a client sees, and what it cannot get twice or for nothing.</summary>
+/// <summary>Tests tools sold at /pay: the responses that a client receives, and protection against replayed and unpaid requests.</summary>
 public sealed class PayTests : IAsyncLifetime
 {
     private readonly Payer _payer = new();
@@ -116,7 +116,7 @@ public sealed class PayTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.PaymentRequired, (await AnswerAsync(credential, x402, "other")).Status);
         Assert.Equal((1, 1000UL), await ChargesAsync());
 
-        // The answer outlives the process.
+        // The response survives a restart.
         await _shop.RestartAsync();
         Assert.Equal(answers[0], await AnswerAsync(credential, x402));
         Assert.Equal(HttpStatusCode.PaymentRequired, (await AnswerAsync(credential, x402, "other")).Status);
@@ -136,7 +136,7 @@ public sealed class PayTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, (await served).Status);
         _shop.SetFull(false);
 
-        // A write that failed a moment before may still be what the payer's actor answers with.
+        // The payer's actor may still respond with the error of a recently failed write.
         await Eventually.SeenAsync(
             () => _shop.Charges.Ask<object>(new ChargeCommands.Settle(_payer.Key), EngineFixture.Timeout),
             answer => answer is ChargeView { Settled.MicroUnits: 1000 }
@@ -184,7 +184,7 @@ public sealed class PayTests : IAsyncLifetime
         var bodies = await Task.WhenAll(waiting);
         Assert.Single(bodies.Distinct());
 
-        // Signed again after a lost response: still one charge, and the same bytes.
+        // A client that signs again after a lost response is still charged once and receives the same bytes.
         using var again = await _shop.PostAsync();
         Assert.Equal(bodies[0], await BodyAsync(_payer.Mpp(again.Challenge()), null, "k"));
         Assert.Equal(1, _shop.Echo.Runs);

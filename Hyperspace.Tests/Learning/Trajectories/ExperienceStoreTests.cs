@@ -221,7 +221,7 @@ public sealed class ExperienceStoreTests : IDisposable
     [Fact]
     public async Task What_gave_way_is_not_asked_for_again()
     {
-        // As from a neighbour with other bounds, or another level.
+        // // Simulates a neighbor with different limits or a different eviction threshold.
         await using var store = Open(new ExperienceLimits { RecordsPerTaskType = 16 });
         var theirs = Enumerable.Range(0, 60).Select(i => Runs.Sealed(2 + (i % 5), i / 60.0, $"goal {i}", i)).ToList();
         var comparison = Compare(await store.IdsAsync(Runs.TaskType));

@@ -75,7 +75,7 @@ public class ReconciliationTests
 
     [Theory]
     [InlineData(1, 1_000, null)]
-    [InlineData(3, 0, "its ids are in too many parts")]
+    [InlineData(3, 0, "the peer's ids are split into too many ranges")]
     public void A_neighbour_with_ids_without_end_is_left(int depth, int most, string? failure)
     {
         var random = new Random(1);

@@ -7,7 +7,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Learning.Trajectories;
 
-/// <summary>Makes signed runs and deltas for tests; the same arguments give the same envelope.</summary>
+/// <summary>Creates signed runs and deltas for tests. The same arguments always produce the same envelope.</summary>
 internal static class Runs
 {
     public const string TaskType = "docs-lookup";
@@ -42,7 +42,7 @@ internal static class Runs
         return Seal(author, EnvelopeTypes.Trajectory, run, serial);
     }
 
-    /// <summary>A run of an author besides <see cref="Author"/>'s.</summary>
+    /// <summary>Creates a run signed by an arbitrary key instead of a predefined <see cref="Author"/>.</summary>
     public static SignedEnvelope SealedBy(KeyPair author, double reward, string input, string output = "") =>
         SignedEnvelope.Seal(
             author,
@@ -82,7 +82,7 @@ internal static class Runs
         return Seal(author, EnvelopeTypes.PlaybookDelta, delta, serial);
     }
 
-    /// <summary>An author's tombstone of an insight, which has seen so much of what another author said.</summary>
+    /// <summary>Creates a tombstone for an insight. The tombstone covers the given helpful and harmful counts of the author <paramref name="of"/>.</summary>
     public static SignedEnvelope Tombstone(int author, string text, int of, ulong helpful, ulong harmful, int serial = 0)
     {
         var tombstone = new BulletTombstone { BulletId = Hyperspace.Actors.Learning.Playbooks.PlaybookRules.IdOf(TaskType, "insights", text) };

@@ -14,7 +14,7 @@ public class TrajectoryStateTests
         LargeRepairs = 1,
     };
 
-    /// <summary>A few authors, goals, rewards, ways and sizes, so that every bound is hit.</summary>
+    /// <summary>Runs with varied authors, goals, rewards, steps and sizes, chosen to reach every limit.</summary>
     private static readonly KeptTrajectory[] Pool =
     [
         .. Enumerable

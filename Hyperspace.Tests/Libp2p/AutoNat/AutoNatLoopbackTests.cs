@@ -36,7 +36,7 @@ public class AutoNatLoopbackTests
         await Eventually.TrueAsync(() => !verdicts.IsEmpty);
         Assert.Equal([Reachability.Public], verdicts);
 
-        // The dial back was a connection of its own, and left none behind.
+        // The dial-back used a separate connection, which has been closed.
         await Eventually.TrueAsync(() => requester.Switch.ConnectionsOf(first.PeerId) is [{ Inbound: false }]);
     }
 

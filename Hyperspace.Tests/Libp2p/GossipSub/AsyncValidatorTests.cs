@@ -3,7 +3,10 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Validators that wait: they hold up nobody else, are bounded in number and in time, and what they throw is not held against the bringer.</summary>
+/// <summary>
+/// Tests asynchronous validators: they do not block other messages, their concurrency and duration are limited, and their exceptions do not penalize the
+/// sender.
+/// </summary>
 public class AsyncValidatorTests
 {
     private const string Topic = "slow";
@@ -32,7 +35,7 @@ public class AsyncValidatorTests
         verdicts[3].SetResult(Validation.Accept);
         Assert.Equal(3, (await GossipPeer.NextAsync(messages)).Data.Span[0]);
         verdicts[2].SetResult(Validation.Reject);
-        await Eventually.TrueAsync(() => b.Gossip.Counters.Rejected == 1, what: "the second is rejected");
+        await Eventually.TrueAsync(() => b.Gossip.Counters.Rejected == 1, what: "the second message is rejected");
         verdicts[1].SetResult(Validation.Accept);
         Assert.Equal(1, (await GossipPeer.NextAsync(messages)).Data.Span[0]);
     }
@@ -117,7 +120,7 @@ public class AsyncValidatorTests
             await a.Gossip.PublishAsync(Topic, new[] { i });
         }
 
-        await Eventually.TrueAsync(() => Volatile.Read(ref running) == Allowed, what: "as many run as may");
+        await Eventually.TrueAsync(() => Volatile.Read(ref running) == Allowed, what: "the maximum number of validators is running");
         go.Release(Count);
         for (var i = 0; i < Count; i++)
         {
@@ -147,7 +150,7 @@ public class AsyncValidatorTests
         var (slow, _) = b.Subscribe(Topic);
         var (quick, _) = b.Subscribe(Quick);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count + a.Gossip.SubscribersOf(Quick).Count == 2, what: "a knows b's topics");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count + a.Gossip.SubscribersOf(Quick).Count == 2, what: "peer a has received both subscriptions from peer b");
         return (slow, quick);
     }
 }

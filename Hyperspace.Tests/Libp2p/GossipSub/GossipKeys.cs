@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Repeatable keys and messages for tests.</summary>
+/// <summary>Deterministic keys and messages for tests.</summary>
 internal static class GossipKeys
 {
     private static readonly System.Collections.Concurrent.ConcurrentDictionary<int, KeyPair> Keys = new();
@@ -27,11 +27,11 @@ internal static class GossipKeys
         MessageIdForm form = MessageIdForm.KeyAndSequence
     ) => SignedMessage.Sign(Key(author), Author.Of(Key(author)), topic, data, sequence, form);
 
-    /// <summary>The message as a remote gets it: read from its bytes, not checked yet.</summary>
+    /// <summary>Returns the message as a remote peer receives it: parsed from its bytes but not yet authenticated.</summary>
     public static SignedMessage Received(SignedMessage message, MessageIdForm form = MessageIdForm.KeyAndSequence) =>
         SignedMessage.Parse(message.Encoded.Span, new TopicTable(), 256, form)!;
 
-    /// <summary>A copy whose payload was changed after signing.</summary>
+    /// <summary>Returns a copy of the message whose payload was modified after signing.</summary>
     public static SignedMessage Forged(SignedMessage message)
     {
         var bytes = message.Encoded.ToArray();

@@ -6,7 +6,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>A switch on loopback with GossipSub on it.</summary>
+/// <summary>A loopback switch that runs GossipSub.</summary>
 internal sealed class GossipPeer : IAsyncDisposable
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -29,7 +29,7 @@ internal sealed class GossipPeer : IAsyncDisposable
         return new GossipPeer(network, new GossipSubService(network.Switch, network.Keys, options));
     }
 
-    /// <summary>Subscribes; the messages come out of the channel.</summary>
+    /// <summary>Subscribes to a topic and returns a channel of the received messages.</summary>
     public (ChannelReader<PubSubMessage> Messages, IDisposable Subscription) Subscribe(string topic)
     {
         var messages = Channel.CreateUnbounded<PubSubMessage>();

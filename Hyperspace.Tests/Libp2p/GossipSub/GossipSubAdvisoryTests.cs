@@ -2,12 +2,12 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Holes that other implementations had, by their advisories.</summary>
+/// <summary>Tests for vulnerabilities described in the security advisories of other GossipSub implementations.</summary>
 public class GossipSubAdvisoryTests : RouterFixture
 {
     private const string Unique = "unique";
 
-    /// <summary>A PRUNE with an enormous backoff made the time of its end overflow, and the node crash.</summary>
+    /// <summary>In the advisory, a PRUNE with a very large backoff overflowed the expiry time and crashed the node.</summary>
     [Theory]
     [InlineData(ulong.MaxValue)]
     [InlineData(ulong.MaxValue / 1000)]
@@ -25,7 +25,7 @@ public class GossipSubAdvisoryTests : RouterFixture
         Assert.Single(Router.MeshOf(Topic));
     }
 
-    /// <summary>The same overflow where expired backoffs are swept and re-armed, heartbeats later and again and again.</summary>
+    /// <summary>In the advisory, the backoff expiry time overflowed in later heartbeats, when expired backoffs were repeatedly swept and renewed.</summary>
     [Fact]
     public void GHSA_xqmp_fxgv_xvq5_backoffs_that_are_renewed_and_swept_never_overflow_nor_pile_up()
     {
@@ -42,7 +42,9 @@ public class GossipSubAdvisoryTests : RouterFixture
         Assert.Single(Router.MeshOf(Topic));
     }
 
-    /// <summary>Subscriptions to ever new topics, several 100,000 in one RPC, filled the memory, and were not given back at a disconnect.</summary>
+    /// <summary>
+    /// In the advisory, subscriptions to unique topics, several hundred thousand per RPC, exhausted memory and were not released on disconnect.
+    /// </summary>
     [Fact]
     public void GHSA_4f8r_922h_2vgv_subscriptions_to_ever_new_topics_are_bounded_per_rpc_and_per_peer_and_leave_with_the_peer()
     {
@@ -72,7 +74,7 @@ public class GossipSubAdvisoryTests : RouterFixture
         Assert.Single(Router.SubscribersOf(Topic));
     }
 
-    /// <summary>The RPC as it comes from the wire.</summary>
+    /// <summary>Encodes and decodes the RPC, so that the decoder's limits apply.</summary>
     private static GossipRpc Wire(GossipRpc rpc)
     {
         var frame = Assert.Single(GossipRpcCodec.EncodeControl(rpc, 64 << 20)).AsSpan();

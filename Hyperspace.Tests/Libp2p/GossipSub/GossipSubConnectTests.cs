@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Connections that GossipSub itself asks for, and what else only the service can show.</summary>
+/// <summary>Tests connections that GossipSub initiates, and other behavior that requires the full service.</summary>
 public class GossipSubConnectTests
 {
     private const string Topic = "t";
@@ -31,7 +31,7 @@ public class GossipSubConnectTests
         await introduced.Network.Switch.DialAsync(pruner.Network.Address);
         await Eventually.TrueAsync(() => pruner.Gossip.MeshOf(Topic).Contains(introduced.PeerId), what: "the mesh is full");
         await pruned.Network.Switch.DialAsync(pruner.Network.Address);
-        await Eventually.TrueAsync(() => pruned.Gossip.MeshOf(Topic).Contains(introduced.PeerId), what: "the pruned peer has found another");
+        await Eventually.TrueAsync(() => pruned.Gossip.MeshOf(Topic).Contains(introduced.PeerId), what: "the pruned peer has grafted the peer from peer exchange");
         Assert.DoesNotContain(pruner.PeerId, pruned.Gossip.MeshOf(Topic));
     }
 
@@ -45,7 +45,7 @@ public class GossipSubConnectTests
         await using var a = new GossipSubService(network.Switch, network.Keys, new GossipSubOptions { Parameters = parameters });
         a.Subscribe(Topic, _ => { });
         var (messages, _) = b.Subscribe(Topic);
-        await Eventually.TrueAsync(() => a.SubscribersOf(Topic).Count == 1, what: "the direct peer was dialled");
+        await Eventually.TrueAsync(() => a.SubscribersOf(Topic).Count == 1, what: "the direct peer was dialed");
         await a.PublishAsync(Topic, "direct"u8.ToArray());
         Assert.Equal("direct"u8.ToArray(), (await GossipPeer.NextAsync(messages)).Data.ToArray());
         Assert.Empty(a.MeshOf(Topic));
@@ -62,7 +62,7 @@ public class GossipSubConnectTests
         await using var b = await GossipPeer.StartAsync(options);
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "a knows that b subscribes");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         foreach (var text in (string[])["same", "same", "other"])
         {
             await a.Gossip.PublishAsync(Topic, System.Text.Encoding.UTF8.GetBytes(text));

@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Lazy pull: IHAVE, IWANT and what was promised.</summary>
+/// <summary>Tests lazy pull: IHAVE, IWANT and promise tracking.</summary>
 public class GossipSubGossipTests : RouterFixture
 {
     [Fact]
@@ -68,7 +68,7 @@ public class GossipSubGossipTests : RouterFixture
         Assert.Equal(message.Id.ToArray(), Assert.Single(asked.Control!.IWant!).ToArray());
         Receive(2, new GossipRpc { IHave = [new(Topic, [GossipKeys.Message(9, Topic, 2).Id])] });
 
-        // Peer 1's message comes, from another; peer 2's does not.
+        // The message that peer 1 promised arrives from another peer. The message that peer 2 promised never arrives.
         Message(2, message);
         Assert.Empty(Receive(1, new GossipRpc { IHave = [new(Topic, [message.Id])] }));
         Now += 3000;

@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>How a mesh is made, kept and left.</summary>
+/// <summary>Tests joining, maintaining and leaving a mesh.</summary>
 public class GossipSubMeshTests : RouterFixture
 {
     [Fact]

@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Peer exchange on PRUNE, and direct peers.</summary>
+/// <summary>Tests peer exchange (PX) on PRUNE, and direct peers.</summary>
 public class GossipSubPxTests : RouterFixture
 {
     private static readonly byte[] Record = [1, 2, 3];

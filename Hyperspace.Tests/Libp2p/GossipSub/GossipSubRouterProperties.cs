@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Whatever its peers do, in whatever order, these hold for a router.</summary>
+/// <summary>Router invariants that hold for any sequence of peer actions.</summary>
 public class GossipSubRouterProperties
 {
     private const int Peers = 25;

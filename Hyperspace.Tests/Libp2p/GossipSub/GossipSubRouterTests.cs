@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Membership, delivery, forwarding and publishing.</summary>
+/// <summary>Tests topic membership, delivery, forwarding and publishing.</summary>
 public class GossipSubRouterTests : RouterFixture
 {
     [Fact]

@@ -4,7 +4,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>The service over real connections on loopback.</summary>
+/// <summary>Tests the GossipSub service over real loopback connections.</summary>
 public class GossipSubServiceTests
 {
     private const string Topic = "hyperspace/tasks/demo";
@@ -19,7 +19,7 @@ public class GossipSubServiceTests
         await using var b = await GossipPeer.StartAsync();
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Contains(b.PeerId), what: "a knows that b subscribes");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Contains(b.PeerId), what: "peer a has received the subscription from peer b");
         var data = new byte[size];
         new Random(size).NextBytes(data);
         var id = await a.Gossip.PublishAsync(Topic, data);
@@ -64,7 +64,7 @@ public class GossipSubServiceTests
         await using var b = await GossipPeer.StartAsync();
         var (messages, _) = b.Subscribe(Topic);
         await b.Network.Switch.DialAsync(a.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "a knows that b subscribes");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         for (var i = 0; i < Count; i++)
         {
             await a.Gossip.PublishAsync(Topic, BitConverter.GetBytes(i));
@@ -98,7 +98,7 @@ public class GossipSubServiceTests
             done.Signal();
         });
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "a knows that b subscribes");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         var publishing = Task.Run(async () =>
         {
             for (var i = 0; i < Count; i++)
@@ -106,7 +106,7 @@ public class GossipSubServiceTests
                 await a.Gossip.PublishAsync(Topic, new byte[100_000]);
             }
         });
-        await Eventually.TrueAsync(() => b.Gossip.Counters.Delivered > 4, what: "b's handler has its queue full");
+        await Eventually.TrueAsync(() => b.Gossip.Counters.Delivered > 4, what: "the delivery queue of peer b is full");
         Assert.False(publishing.IsCompleted);
         go.Release(Count);
         await publishing.WaitAsync(GossipPeer.Timeout);
@@ -126,7 +126,7 @@ public class GossipSubServiceTests
         await a.Network.Switch.DialAsync(b.Network.Address);
         await Eventually.TrueAsync(
             () => a.Gossip.SubscribersOf(Topic).Count + a.Gossip.SubscribersOf("hyperspace/other").Count == 2,
-            what: "a knows b's topics"
+            what: "peer a has received both subscriptions from peer b"
         );
         await a.Gossip.PublishAsync("hyperspace/other", "ignored"u8.ToArray());
         await a.Gossip.PublishAsync(Topic, "bad"u8.ToArray());
@@ -146,7 +146,7 @@ public class GossipSubServiceTests
         a.Gossip.Validate(Topic, m => m.Author == a.PeerId && m.ReceivedFrom == a.PeerId && m.Data.Span.SequenceEqual("good"u8) ? Validation.Accept : verdict);
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "a knows that b subscribes");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         await Assert.ThrowsAsync<UnfitMessageException>(() => a.Gossip.PublishAsync(Topic, "bad"u8.ToArray()));
         await a.Gossip.PublishAsync(Topic, "good"u8.ToArray());
         Assert.Equal("good"u8.ToArray(), (await GossipPeer.NextAsync(messages)).Data.ToArray());
@@ -161,13 +161,13 @@ public class GossipSubServiceTests
         var (_, first) = b.Subscribe(Topic);
         var (_, second) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "a knows that b subscribes");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         first.Dispose();
         first.Dispose();
         Assert.Equal([Topic], b.Gossip.Topics);
         second.Dispose();
         Assert.Empty(b.Gossip.Topics);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 0, what: "a knows that b left");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 0, what: "peer a has received the unsubscribe from peer b");
     }
 
     [Fact]
@@ -177,14 +177,14 @@ public class GossipSubServiceTests
         await using var b = await GossipPeer.StartAsync();
         var (messages, _) = b.Subscribe(Topic);
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "a knows that b subscribes");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         await a.Network.Switch.DisconnectAsync(b.PeerId);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 0, what: "a has forgotten b");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 0, what: "peer a has removed peer b");
 
-        // Until b has noticed, a dial would hand it the connection that is just ending.
-        await Eventually.TrueAsync(() => !b.Network.Switch.ConnectedPeers.Contains(a.PeerId), what: "b has noticed");
+        // Until peer b detects the disconnect, a dial would return the connection that is closing.
+        await Eventually.TrueAsync(() => !b.Network.Switch.ConnectedPeers.Contains(a.PeerId), what: "peer b has detected the disconnect");
         await b.Network.Switch.DialAsync(a.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "a knows b again");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b again");
         await a.Gossip.PublishAsync(Topic, "again"u8.ToArray());
         Assert.Equal("again"u8.ToArray(), (await GossipPeer.NextAsync(messages)).Data.ToArray());
     }
@@ -205,7 +205,7 @@ public class GossipSubServiceTests
             await Assert.ThrowsAnyAsync<IOException>(async () => await stream.ReadAsync(new byte[1]));
         }
 
-        await Eventually.TrueAsync(() => a.Gossip.Counters.Rejected == 1, what: "the garbage was counted");
+        await Eventually.TrueAsync(() => a.Gossip.Counters.Rejected == 1, what: "the malformed RPC is counted as rejected");
         Assert.Contains(rude.PeerId, a.Network.Switch.ConnectedPeers);
         Assert.True(a.Gossip.ScoreOf(rude.PeerId) < 0);
     }
@@ -253,7 +253,7 @@ public class GossipSubServiceTests
             throw new InvalidOperationException("a subscriber's bug");
         });
         await a.Network.Switch.DialAsync(b.Network.Address);
-        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "a knows that b subscribes");
+        await Eventually.TrueAsync(() => a.Gossip.SubscribersOf(Topic).Count == 1, what: "peer a has received the subscription from peer b");
         await a.Gossip.PublishAsync(Topic, default);
         await a.Gossip.PublishAsync(Topic, default);
         Assert.True(calls.Wait(GossipPeer.Timeout));

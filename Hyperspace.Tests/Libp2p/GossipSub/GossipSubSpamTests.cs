@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>What a peer can do by sending too much of something: after go-libp2p-pubsub's spam tests.</summary>
+/// <summary>Tests resistance to spam from a peer. Modeled on the spam tests of go-libp2p-pubsub.</summary>
 public class GossipSubSpamTests : RouterFixture
 {
     [Fact]
@@ -114,7 +114,7 @@ public class GossipSubSpamTests : RouterFixture
         }
 
         Assert.True(ScoreOf(1) < Parameters.Score.GraylistThreshold);
-        // The tenth was not even looked at.
+        // The tenth and later messages were dropped without validation.
         Assert.Equal((9, 0), (Router.Rejected, ScoreOf(2)));
         Beat();
         Assert.Equal([Peer(2)], Router.MeshOf(Topic));
@@ -147,7 +147,7 @@ public class GossipSubSpamTests : RouterFixture
             Receive(1, new GossipRpc { IDontWant = [id] });
         }
 
-        // The message is forwarded all the same, because the refusal came too late to be heard.
+        // The message is still forwarded, because its IDONTWANT arrived after the limit was reached.
         Assert.Contains(Message(2, last), e => e.Kind == GossipEffectKind.SendMessage && e.Peer == Peer(1));
         Beat();
         var next = GossipKeys.Message(9, Topic, 2, "x"u8);

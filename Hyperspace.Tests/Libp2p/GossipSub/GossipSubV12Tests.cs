@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>IDONTWANT (gossipsub v1.2).</summary>
+/// <summary>Tests IDONTWANT (GossipSub v1.2).</summary>
 public class GossipSubV12Tests : RouterFixture
 {
     private const int Large = 512;
@@ -19,7 +19,7 @@ public class GossipSubV12Tests : RouterFixture
         var message = GossipKeys.Message(2, Topic, 1, new byte[size]);
         var effects = Message(1, message);
 
-        // The validator has not said anything yet.
+        // Validation has not completed yet.
         Assert.Single(effects, e => e.Kind == GossipEffectKind.Validate);
         var refusals = effects.Where(e => e.Control?.IDontWant is not null).ToList();
         Assert.Equal(

@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>The switch closes connections when it has too many; those that a mesh needs are not among them.</summary>
+/// <summary>Tests that connections to mesh peers are protected when the switch trims excess connections.</summary>
 public class MeshProtectionTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Whatever peers do, in whatever order, these hold for their scores.</summary>
+/// <summary>Peer score invariants that hold for any sequence of peer actions.</summary>
 public class PeerScoreProperties
 {
     private static readonly string[] Topics = ["a", "b", "c"];

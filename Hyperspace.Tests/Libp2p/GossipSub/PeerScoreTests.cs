@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>Each part of the score by itself, and what outlives a connection.</summary>
+/// <summary>Tests each score component in isolation, and score retention after a disconnect.</summary>
 public class PeerScoreTests
 {
     private const string Topic = "t";

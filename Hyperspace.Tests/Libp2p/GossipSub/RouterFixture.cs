@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Libp2p.GossipSub;
 
-/// <summary>One router; the test plays its peers. The router is peer 0.</summary>
+/// <summary>A base class for tests of a single router. The router is peer 0, and the test simulates the other peers.</summary>
 public abstract class RouterFixture
 {
     private protected const string Topic = "t";
@@ -19,7 +19,7 @@ public abstract class RouterFixture
 
     private protected static PeerId Peer(int number) => GossipKeys.Peer(number);
 
-    /// <summary>Starts over with another router.</summary>
+    /// <summary>Replaces the router with a new instance that uses the given parameters.</summary>
     private protected void Use(GossipSubParameters parameters, Func<string, bool>? needsValidation = null, Func<PeerId, byte[]?>? signedRecordOf = null)
     {
         Parameters = parameters;

@@ -54,7 +54,7 @@ public class RpcFrameReaderTests
         return [.. prefix[..Varint.Write(prefix, (ulong)frame.Length)], .. frame];
     }
 
-    /// <summary>The stream below never waits, so neither does the reader.</summary>
+    /// <summary>Reads one frame synchronously. The test stream never blocks, so the read completes immediately.</summary>
     private static ReadOnlyMemory<byte>? Read(RpcFrameReader reader)
     {
         var read = reader.ReadAsync(CancellationToken.None);
@@ -62,7 +62,7 @@ public class RpcFrameReaderTests
         return read.GetAwaiter().GetResult();
     }
 
-    /// <summary>Bytes that come in pieces of random size.</summary>
+    /// <summary>A stream that returns its bytes in chunks of random size.</summary>
     private sealed class Pieces(byte[] bytes, Random random) : IPeerStream
     {
         private int _position;
@@ -79,7 +79,7 @@ public class RpcFrameReaderTests
             return ValueTask.FromResult(count);
         }
 
-        public ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) => throw new NotSupportedException("Only read.");
+        public ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) => throw new NotSupportedException("The stream is read-only.");
 
         public ValueTask CloseWriteAsync(CancellationToken cancellationToken = default) => ValueTask.CompletedTask;
 

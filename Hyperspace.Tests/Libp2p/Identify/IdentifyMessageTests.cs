@@ -92,7 +92,7 @@ public class IdentifyMessageTests : IDisposable
             }
             catch (IdentifyException)
             {
-                // The one error that it may raise.
+                // The only exception that the decoder may throw.
             }
         }
     }

@@ -6,7 +6,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.Kademlia;
 
-/// <summary>The DHT over real switches: TCP, Noise and Yamux on loopback.</summary>
+/// <summary>Tests the DHT over real switches that use TCP, Noise and Yamux on loopback.</summary>
 public sealed class KademliaLoopbackTests : IAsyncLifetime
 {
     private readonly List<(TestSwitch Switch, KademliaService Dht)> _peers = [];
@@ -28,7 +28,7 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
         await ChainAsync(10);
         var key = Peers.Multihash("hyperspace/cap/search");
 
-        // Met only one or two peers each, yet announcements reach the rest through lookups.
+        // Each peer connected to only one or two neighbors, but announcements reach the other peers through lookups.
         Assert.Equal(9, await _peers[0].Dht.ProvideAsync(key));
         Assert.Equal(9, await _peers[9].Dht.ProvideAsync(key));
         Assert.Equal(9, await _peers[3].Dht.PutValueAsync("/t/record"u8.ToArray(), "+value"u8.ToArray()));
@@ -77,7 +77,7 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
         Assert.Null(await _peers[0].Dht.FindPeerAsync(Peers.Number(77)));
         Assert.Equal(1, await _peers[0].Dht.ProvideAsync(Peers.Multihash("x")));
         Assert.Equal([_peers[0].Switch.PeerId], (await ProvidersAsync(_peers[1].Dht, Peers.Multihash("x"), 5)).Select(p => p.Peer));
-        Assert.True(watch.Elapsed < TimeSpan.FromSeconds(5), $"It took {watch.Elapsed}.");
+        Assert.True(watch.Elapsed < TimeSpan.FromSeconds(5), $"The lookups took {watch.Elapsed}.");
     }
 
     private async Task ChainAsync(int count)

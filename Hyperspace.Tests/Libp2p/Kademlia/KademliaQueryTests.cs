@@ -36,7 +36,7 @@ public class KademliaQueryTests
             Assert.InRange(found.Requests, 20, 80);
         }
 
-        Assert.True(exact >= 95, $"{exact} of 100 lookups found exactly the twenty closest.");
+        Assert.True(exact >= 95, $"Only {exact} of 100 lookups found exactly the 20 closest peers.");
         Assert.InRange(hops, 1, 5);
     }
 
@@ -72,7 +72,7 @@ public class KademliaQueryTests
         var invented = 0;
         foreach (var node in net.Nodes.Skip(1))
         {
-            // Thirty each time, ten more than anybody may name, and none of them there.
+            // Each response lists 30 nonexistent peers, 10 more than the limit.
             node.Lie = _ => [.. Enumerable.Range(0, 30).Select(_ => Peers.Number(1000 + (invented++ % 600)))];
         }
 
@@ -85,8 +85,8 @@ public class KademliaQueryTests
     }
 
     /// <summary>
-    /// Colluders near the target name only each other. On one path they crowd out whom honest peers name; on a path of its own an honest
-    /// answer is followed to its end.
+    /// Colluding peers near the target return only each other. With one path, they displace the peers that honest peers return. With disjoint paths, the honest
+    /// response is followed to the end.
     /// </summary>
     [Theory]
     [InlineData(1, false)]
@@ -133,7 +133,7 @@ public class KademliaQueryTests
         Assert.Subset(named.Take(Limits.K).ToHashSet(), asked.ToHashSet());
     }
 
-    /// <summary>Any answers, failures, ticks and repeats, in any order, on one to five paths: the machine keeps its promises.</summary>
+    /// <summary>Checks the query's invariants for any sequence of responses, failures, ticks and duplicates, on one to five paths.</summary>
     [Property(MaxTest = 200)]
     public Property A_query_asks_each_peer_once_at_most_alpha_at_a_time_and_ends_with_the_closest_that_answered() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
@@ -150,7 +150,7 @@ public class KademliaQueryTests
             Perform(query.Start(Some(random), now));
             for (var step = 0; ends == 0; step++)
             {
-                Assert.True(step < 2000, "A query must end.");
+                Assert.True(step < 2000, "The query did not terminate.");
                 Assert.InRange(open.Count, 1, limits.Alpha);
                 var peer = open[random.Next(open.Count)];
                 now += TimeSpan.FromMilliseconds(random.Next(0, 2000));
@@ -202,7 +202,9 @@ public class KademliaQueryTests
             }
         });
 
-    /// <summary>Every seed's answers name peers of its own world; a path that crossed into another would ask the wrong one.</summary>
+    /// <summary>
+    /// Each path has its own set of peers, and responses list only peers from that set. A path that crossed into another set would query the wrong peer.
+    /// </summary>
     [Property(MaxTest = 100)]
     public Property Disjoint_paths_share_no_peer_and_a_path_goes_on_only_with_what_it_was_told() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
@@ -220,17 +222,17 @@ public class KademliaQueryTests
             while (!ended)
             {
                 var waiting = open.GroupBy(p => pathOf[p]).ToList();
-                Assert.All(waiting, path => Assert.True(path.Count() <= 2, "A path takes no more than its share of alpha."));
+                Assert.All(waiting, path => Assert.True(path.Count() <= 2, "A path exceeded its share of alpha."));
                 var peer = open[random.Next(open.Count)];
                 open.Remove(peer);
 
-                // Path 0 is led astray: its peers name only peers that path 0 alone hears of, and so do the others.
+                // On every path, a peer returns only peers from that path's own set.
                 var named = Enumerable.Range(0, 5).Select(_ => Peers.Number(10 + (random.Next(60) * Paths) + pathOf[peer])).ToList();
                 named.ForEach(p => pathOf.TryAdd(p, (NumberOf(p) - 10) % Paths));
                 ended = Perform(query.Handle(new QueryEvent.Answered(peer, named), now));
             }
 
-            // Each path comes to its own end, however near the peers are that another one found.
+            // Each path runs to completion, even if another path found closer peers.
             return asked.All(n => n >= Limits.K);
 
             bool Perform(IReadOnlyList<QueryEffect> effects)

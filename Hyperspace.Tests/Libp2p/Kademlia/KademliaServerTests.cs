@@ -282,7 +282,7 @@ public class KademliaServerTests
             }
             catch (InvalidProtocolBufferException)
             {
-                // The one error of the decoder; the stream is closed for it.
+                // The only exception that the decoder may throw. The service closes the stream in this case.
             }
         }
 

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Kademlia;
 
-/// <summary>What needs an owned clock; the rest runs over real sockets in the loopback tests.</summary>
+/// <summary>Kademlia tests that need a fake clock. The loopback tests cover the other cases over real sockets.</summary>
 public sealed class KademliaServiceTests : IAsyncLifetime
 {
     private readonly FakeTimeProvider _time = new(Peers.Start);
@@ -41,7 +41,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         await a.DialAsync(b.ListenAddresses[0].WithPeer(b.LocalPeer));
         await Eventually.TrueAsync(() => dhtB.RoutingTableSize == 1);
 
-        // The announcements follow the meeting by themselves: b holds both when a is gone.
+        // The records are announced automatically after the peers connect, so peer b has both when peer a goes down.
         await Eventually.TrueAsync(() => dhtA.Refreshes == 1);
         a.Down = true;
         Assert.Equal([a.LocalPeer], (await ToListAsync(dhtB.FindProvidersAsync(key, 10))).Select(p => p.Peer));
@@ -159,12 +159,12 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         var (b, dhtB) = Start(2);
         await a.DialAsync(b.ListenAddresses[0].WithPeer(b.LocalPeer));
 
-        // An answer to the first refresh that comes later would take the peer into the table again, until it fails to answer.
+        // Wait for the first refresh. A late response to it would add the peer to the table again until a request to the peer failed.
         await Eventually.TrueAsync(() => dhtA.Refreshes > 0 && dhtB.Refreshes > 0);
         Assert.Equal((1, 1), (dhtA.RoutingTableSize, dhtB.RoutingTableSize));
         Assert.Equal(1, await dhtA.PutValueAsync("/t/x"u8.ToArray(), "+1"u8.ToArray()));
 
-        // A stream that was opened before is served no more either.
+        // Streams that were opened before the mode change are no longer served either.
         dhtB.Mode = KademliaMode.Client;
         Assert.Equal(KademliaMode.Client, dhtB.Mode);
         await Eventually.TrueAsync(() => dhtA.RoutingTableSize == 0);
@@ -193,7 +193,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
 
         Assert.InRange(a.Opened - before, 0, 1);
 
-        // What lies idle is closed, and a new one opened when it is needed.
+        // An idle stream is closed, and a new stream is opened on demand.
         _time.Advance(TimeSpan.FromSeconds(6));
         Assert.Equal("+1", await GetAsync(dhtB, "/t/1"));
         Assert.Null(await GetAsync(dhtA, "/t/none"));
@@ -207,7 +207,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         var other = _network.Add(2);
         other.Handle("/hyperspace/kad/1.0.0", async (stream, token) =>
         {
-            // One request a stream, as some implementations have it.
+            // Serve one request per stream, as some implementations do.
             if (await stream.ReadMessageAsync(4096, token) is { } request)
             {
                 await stream.WriteMessageAsync(request, token);
@@ -271,7 +271,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         Assert.True(await values.MoveNextAsync());
         Assert.Equal("+1", Encoding.UTF8.GetString(values.Current.Span));
 
-        // It ends a while after the first value, long before the silent one's time is up.
+        // The search ends shortly after the first value, long before the unresponsive peer times out.
         var end = values.MoveNextAsync().AsTask();
         var waited = 0;
         await Eventually.TrueAsync(() =>
@@ -329,7 +329,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         await b.DialAsync(c.ListenAddresses[0].WithPeer(c.LocalPeer));
         await Eventually.TrueAsync(() => dhtB.RoutingTableSize == 1);
 
-        // Nobody is dialled but those that were saved; the third is met through them.
+        // Only the saved peers are dialed at startup. The third peer is discovered through them.
         var (_, dhtA) = Start(1, store: store);
         await Eventually.TrueAsync(() => dhtA.RoutingTableSize == 2 && dhtA.Refreshes > 0);
         _services.Remove(dhtA);
@@ -401,7 +401,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
         }
     }
 
-    // The refresh that the time sets off is done when every service has gone through it.
+    // Advances the clock and waits until every service has completed the refresh that this triggers.
     private async Task AdvanceAsync(TimeSpan by)
     {
         var before = _services.Select(s => s.Refreshes).ToList();

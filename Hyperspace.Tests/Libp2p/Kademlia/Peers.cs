@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Libp2p.Kademlia;
 
-/// <summary>Peer ids by number, the same in every run.</summary>
+/// <summary>Deterministic peer ids, indexed by number.</summary>
 internal static class Peers
 {
     private static readonly ConcurrentDictionary<int, PeerId> Known = new();
@@ -26,7 +26,7 @@ internal static class Peers
     public static byte[] Multihash(string text) => [0x12, 0x20, .. System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(text))];
 }
 
-/// <summary>Values that start with '+' are valid; the greatest is the best.</summary>
+/// <summary>A record validator that accepts values starting with '+' and selects the greatest value.</summary>
 internal sealed class PlusValidator : IRecordValidator
 {
     public bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => value.StartsWith("+"u8);

@@ -13,7 +13,7 @@ public class RoutingTableTests
     private static readonly PeerId Self = Peers.Number(0);
     private static readonly DhtKey SelfKey = DhtKey.Of(Self);
 
-    /// <summary>Steps over 150 peers: 0–5 seen, 6 failed, 7 removed.</summary>
+    /// <summary>Random operations on 150 peers. Kinds 0–5 mark the peer as seen, 6 marks it as failed, and 7 removes it.</summary>
     private static readonly Arbitrary<(int Peer, int Kind)[]> Steps = (from peer in Gen.Choose(0, 149) from kind in Gen.Choose(0, 7) select (peer, kind))
         .ArrayOf(300)
         .ToArbitrary();
@@ -96,7 +96,7 @@ public class RoutingTableTests
         Assert.Equal(3, table.Count);
         Assert.Equal([2, 1], table.Entries.GroupBy(e => SelfKey.CommonPrefixLength(e.Key)).Select(b => b.Count()));
 
-        // They wait in no queue either: a place that falls free goes to somebody else.
+        // The rejected ids are not in the replacement queue either, so a free slot goes to a peer from another group.
         foreach (var entry in table.Entries.ToList())
         {
             table = table.Removed(entry.Peer);
@@ -139,7 +139,7 @@ public class RoutingTableTests
     private static IEnumerable<int> GroupsOf(IEnumerable<RoutingEntry> entries) =>
         entries.Where(e => e.Group is not null).GroupBy(e => e.Group).Select(g => g.Count());
 
-    // Half of the peers share a few addresses.
+    // Half of the peers share a few IP groups.
     private static AddressBlock? GroupOf(int number) => number % 2 == 0 ? null : new AddressBlock((uint)(number % 7), 4);
 
     private static RoutingTable Run((int Peer, int Kind)[] steps)

@@ -68,7 +68,7 @@ public class ValueStoreTests
 
         Assert.NotNull(store.Get(Key(1000), Peers.Start));
 
-        // A record that another peer puts again is that peer's from then on.
+        // When another peer puts the same key, the record counts toward that peer's quota.
         store.Put(Key(1000), "again"u8, Peers.Number(3), Peers.Start);
         store.Expire(Peers.Start + Ttl);
         Assert.Equal((0, 0), (store.Count, store.Bytes));

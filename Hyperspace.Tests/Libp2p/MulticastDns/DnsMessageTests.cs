@@ -38,7 +38,7 @@ public class DnsMessageTests
     [Fact]
     public void Compressed_names_are_read_and_pointers_that_go_round_or_forward_are_refused()
     {
-        // The second record's name and the target of the first point to the question's name.
+        // The first record uses compression pointers to the question's name. The second record's name points to the first record's target.
         var message = Convert.FromHexString(
             "000084000001000200000000"
                 + "045F703270045F756470056C6F63616C00000C0001"
@@ -70,7 +70,7 @@ public class DnsMessageTests
             }
             catch (DnsException)
             {
-                // As it should.
+                // Expected for invalid input.
             }
         }
 
@@ -94,7 +94,7 @@ public class DnsMessageTests
             }
             catch (DnsException)
             {
-                // As it should.
+                // Expected for invalid input.
             }
         }
 

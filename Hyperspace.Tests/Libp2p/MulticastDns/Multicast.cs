@@ -4,12 +4,12 @@ using Hyperspace.Libp2p.MulticastDns;
 
 namespace Hyperspace.Tests.Libp2p.MulticastDns;
 
-/// <summary>Multicast on this machine's loopback, on a port of its own.</summary>
+/// <summary>Configures multicast on the loopback interface with a dedicated port.</summary>
 internal static class Multicast
 {
     private static readonly IPAddress Group = IPAddress.Parse("224.0.0.251");
 
-    /// <summary>Options that stay on loopback; skips the test when this machine has no multicast there.</summary>
+    /// <summary>Returns mDNS options that are restricted to loopback. Skips the test if the loopback interface does not support multicast.</summary>
     public static MdnsOptions OnLoopback()
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
@@ -25,7 +25,7 @@ internal static class Multicast
         }
         catch (SocketException e)
         {
-            Skip.If(true, $"Multicast does not work on this machine's loopback: {e.Message}");
+            Skip.If(true, $"Multicast is not available on the loopback interface: {e.Message}");
         }
 
         return new MdnsOptions

@@ -89,7 +89,7 @@ public class MultistreamTests
             }
             catch (MultistreamException)
             {
-                // The one error that it may raise.
+                // The only exception that the negotiation may throw.
             }
         }
     }
@@ -114,7 +114,7 @@ public class MultistreamTests
         var send = new List<byte>();
         while (bytes.Length > 0)
         {
-            // One byte less than wanted at times: pieces may be of any size.
+            // Sometimes feed one byte less than requested, because chunks can have any size.
             var take = Math.Min(bytes.Length, Math.Max(1, side.Wanted - bytes.Length % 2));
             var step = side.Receive(bytes[..take]);
             bytes = bytes[take..];

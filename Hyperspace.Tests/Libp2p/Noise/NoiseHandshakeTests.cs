@@ -49,7 +49,7 @@ public class NoiseHandshakeTests : IDisposable
     [Fact]
     public void An_identity_that_did_not_sign_the_static_key_is_refused()
     {
-        // The payload of one handshake replayed in another, whose static key is a different one.
+        // Replay the payload of one handshake in another handshake that has a different static key.
         using var first = new NoiseHandshake(false, _bob, [Yamux], null);
         using var noise = new NoiseXx(false, NoiseXx.NewKey(), NoiseXx.NewKey(), []);
         using var dialer = new NoiseHandshake(true, _alice, [Yamux], null);
@@ -71,14 +71,14 @@ public class NoiseHandshakeTests : IDisposable
             var junk = new byte[random.Next(0, 200)];
             random.NextBytes(junk);
 
-            // Authentic messages with junk inside.
+            // A correctly encrypted message with a random payload.
             using var noise = new NoiseXx(false, NoiseXx.NewKey(), NoiseXx.NewKey(), []);
             using var dialer = new NoiseHandshake(true, _alice, [Yamux], null);
             noise.Read(dialer.NextMessage()!);
             var message = noise.Write(junk);
             Assert.Throws<NoiseException>(() => dialer.Receive(message));
 
-            // Junk messages.
+            // Random bytes as the message.
             using var listener = new NoiseHandshake(false, _alice, [Yamux], null);
             Assert.Throws<NoiseException>(() =>
             {
@@ -133,7 +133,7 @@ public class NoiseHandshakeTests : IDisposable
         using var channel = new SecureChannel(new ClearChannel(new MemoryStream(bytes)), session);
         var received = new MemoryStream();
 
-        // First as the muxer's negotiation reads it, a little at a time, then frame by frame.
+        // Read a few bytes at a time first, as muxer negotiation does, and then frame by frame.
         var few = new byte[7];
         for (var i = 0; i < 3; i++)
         {

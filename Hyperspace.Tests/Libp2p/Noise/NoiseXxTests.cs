@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Libp2p.Noise;
 
 public class NoiseXxTests
 {
-    // The cacophony project's vector for Noise_XX_25519_ChaChaPoly_SHA256.
+    // The test vector for Noise_XX_25519_ChaChaPoly_SHA256 from the cacophony project.
     private const string Prologue = "4a6f686e2047616c74";
     private const string InitiatorStatic = "e61ef9919cde45dd5f82166404bd08e38bceb5dfdfded0a34c8df7ed542214d1";
     private const string InitiatorEphemeral = "893e28b9dc6ca8d611ab664754b8ceb7bac5117349a4439a6b0569da977c464a";
@@ -53,7 +53,7 @@ public class NoiseXxTests
         var ofInitiator = initiator.Split();
         var ofResponder = responder.Split();
 
-        // The vector goes on in turns: the responder writes the fourth message.
+        // The sides keep alternating in the test vector, so the responder writes the fourth message.
         var fromResponder = true;
         foreach (var (payload, message) in Transport)
         {

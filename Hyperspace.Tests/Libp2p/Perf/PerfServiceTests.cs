@@ -51,7 +51,7 @@ public class PerfServiceTests
         BinaryPrimitives.WriteUInt64BigEndian(request, wanted);
         await using var stream = await one.Switch.OpenStreamAsync(two.PeerId, [PerfService.Protocol]);
 
-        // With its end: the reset may come before a second write.
+        // Write and close in one call, because the reset can arrive before a second call.
         await stream.WriteLastAsync(request.AsMemory(0, length));
         await Assert.ThrowsAnyAsync<IOException>(async () => await stream.ReadAsync(new byte[1]));
     }

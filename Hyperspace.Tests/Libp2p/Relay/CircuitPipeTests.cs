@@ -4,7 +4,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Relay;
 
-/// <summary>What a circuit lets through, over streams in memory and virtual time.</summary>
+/// <summary>Tests circuit forwarding and limits with in-memory streams and a fake clock.</summary>
 public class CircuitPipeTests
 {
     [Theory]

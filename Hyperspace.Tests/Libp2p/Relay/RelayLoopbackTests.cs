@@ -4,7 +4,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.Relay;
 
-/// <summary>Relay and clients over real sockets, both ours.</summary>
+/// <summary>Tests this library's relay and relay client together over real sockets.</summary>
 public class RelayLoopbackTests
 {
     [Fact]
@@ -130,7 +130,7 @@ public class RelayLoopbackTests
     [Fact]
     public async Task A_relayed_connection_neither_reserves_nor_connects_at_a_second_relay()
     {
-        // Without limits, so that the hop protocol is served at all on the circuit.
+        // Use unlimited circuits, because the hop protocol is not served over a limited circuit.
         var open = RelayPeer.Generous with { CircuitLimit = default };
         var (first, _) = await RelayPeer.StartRelayAsync(open);
         await using var __ = first;

@@ -6,33 +6,33 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.Relay;
 
-/// <summary>Peers around relays on loopback: each can use one, and echoes over limited connections too.</summary>
+/// <summary>Starts loopback peers that can use relays and that serve echo over limited connections too.</summary>
 internal static class RelayPeer
 {
-    /// <summary>A peer that can dial and listen through relays; others reach it in no other way.</summary>
+    /// <summary>Starts a peer that can dial and listen through relays and is not directly reachable.</summary>
     public static Task<TestSwitch> StartAsync() => StartAsync(hidden: true);
 
-    /// <summary>A peer that is a relay as well.</summary>
+    /// <summary>Starts a peer that also runs a relay service.</summary>
     public static async Task<(TestSwitch Peer, RelayService Service)> StartRelayAsync(RelayServiceOptions? options = null)
     {
         var peer = await StartAsync(hidden: false);
         return (peer, new RelayService(peer.Switch, peer.Keys, options ?? Generous));
     }
 
-    /// <summary>Limits that loopback, where all have one address, does not run into.</summary>
+    /// <summary>Relay options with per-IP limits that are high enough for loopback, where all peers share one address.</summary>
     public static RelayServiceOptions Generous { get; } = new() { MaxReservationsPerIp = 128, RequestsPerMinutePerIp = 100_000 };
 
-    /// <summary>Makes a reservation at a relay and returns the address at which others reach the peer.</summary>
+    /// <summary>Makes a reservation at a relay and returns the peer's circuit address.</summary>
     public static async Task<Multiaddr> ListenAtAsync(this TestSwitch peer, Multiaddr relay)
     {
         await peer.Switch.ListenAsync(Multiaddr.Parse($"{relay}/p2p-circuit"));
         return Through(relay, peer.PeerId);
     }
 
-    /// <summary>The address of a peer through a relay.</summary>
+    /// <summary>Returns the circuit address of a peer behind a relay.</summary>
     public static Multiaddr Through(Multiaddr relay, PeerId peer) => Multiaddr.Parse($"{relay}/p2p-circuit/p2p/{peer}");
 
-    /// <summary>Echoes over whatever connection there is, limited or not.</summary>
+    /// <summary>Echoes data over any connection to the peer, including a limited connection.</summary>
     public static async Task<byte[]> EchoLimitedAsync(this TestSwitch from, PeerId to, byte[] data)
     {
         using var timeout = new CancellationTokenSource(TestSwitch.Timeout);
@@ -43,7 +43,7 @@ internal static class RelayPeer
         return await received;
     }
 
-    /// <summary>The one connection to a peer.</summary>
+    /// <summary>Returns the connection to a peer, and asserts that there is exactly one.</summary>
     internal static PeerConnection ConnectionTo(this TestSwitch from, PeerId to) => Assert.Single(from.Switch.ConnectionsOf(to));
 
     private static async Task<TestSwitch> StartAsync(bool hidden)

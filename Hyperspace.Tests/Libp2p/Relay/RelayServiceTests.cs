@@ -6,7 +6,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.Relay;
 
-/// <summary>The relay's protocol byte by byte, with clients that do what they should not.</summary>
+/// <summary>Tests the relay protocol at the byte level with misbehaving clients.</summary>
 public class RelayServiceTests
 {
     private static readonly byte[] Reserve = new HopMessage { Type = HopMessage.Types.Type.Reserve }.ToLengthPrefixed();
@@ -79,7 +79,7 @@ public class RelayServiceTests
         }.ToLengthPrefixed();
         Assert.Equal(RelayStatus.NoReservation, await AskAsync(client, relay, connect));
 
-        // It reserves, and does not even speak the stop protocol.
+        // The target makes a reservation but does not support the stop protocol.
         Assert.Equal(RelayStatus.Ok, await AskAsync(target, relay, Reserve));
         Assert.Equal(RelayStatus.ConnectionFailed, await AskAsync(client, relay, connect));
         foreach (
@@ -158,15 +158,15 @@ public class RelayServiceTests
             }
         });
 
-        // The relay serves others meanwhile; what it holds is two windows and a buffer.
+        // The relay keeps serving other requests. It holds at most two stream windows and one buffer of data.
         for (var i = 0; i < 20; i++)
         {
             Assert.Equal(RelayStatus.Ok, await AskAsync(target, relay, Reserve));
         }
 
         Assert.False(writing.IsCompleted);
-        Assert.True(Volatile.Read(ref written) < 8 * 1024 * 1024, $"{written} bytes went into a circuit that nobody reads");
-        release.SetException(new IOException("It has seen enough."));
+        Assert.True(Volatile.Read(ref written) < 8 * 1024 * 1024, $"{written} bytes were written to a circuit whose target does not read.");
+        release.SetException(new IOException("The test aborted the stream."));
         await Assert.ThrowsAnyAsync<IOException>(() => writing.WaitAsync(TestSwitch.Timeout));
         await Eventually.TrueAsync(() => service.CircuitCount == 0);
     }
@@ -229,11 +229,11 @@ public class RelayServiceTests
                 count += read;
             }
 
-            Assert.Fail("The stream ended in order.");
+            Assert.Fail("The stream was closed gracefully; expected a reset.");
         }
         catch (IOException)
         {
-            // Reset, after what was within the limit.
+            // Expected: the stream is reset after the bytes within the limit.
         }
 
         return count;

@@ -70,7 +70,7 @@ public class RelayTableTests
     }
 
     /// <summary>
-    /// However reservations, circuits, ends, departures and time mix: no limit is passed, and circuits begin only to those with a
+    /// For any sequence of reservations, circuits, disconnects and clock advances, no limit is exceeded and circuits open only to peers that have a
     /// reservation.
     /// </summary>
     [Property(MaxTest = 300)]

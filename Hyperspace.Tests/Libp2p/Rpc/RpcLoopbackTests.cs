@@ -6,7 +6,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.Rpc;
 
-/// <summary>Calls between two switches over TCP, Noise and Yamux.</summary>
+/// <summary>Tests RPC calls between two switches over TCP, Noise and Yamux.</summary>
 public sealed class RpcLoopbackTests : IAsyncLifetime
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(15);
@@ -150,7 +150,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
         Assert.Equal(RpcStatus.ResourceExhausted, (await FailureAsync("echo", new byte[(4 * 1024 * 1024) + 1])).Status);
         Assert.Equal(RpcStatus.ResourceExhausted, (await FailureAsync("big-frame", default)).Status);
 
-        // A caller with a wider limit hears it from the callee, while it is still sending.
+        // A caller with a higher limit receives the error from the callee while it is still sending.
         await using var other = await TestSwitch.StartAsync();
         await using var generous = new RpcService(other.Switch, new RpcOptions { MaxRequestBytes = 64 * 1024 * 1024 });
         await other.Switch.DialAsync(_callee.Address);

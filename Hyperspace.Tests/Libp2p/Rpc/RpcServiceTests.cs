@@ -7,7 +7,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Rpc;
 
-/// <summary>What needs an owned clock or raw bytes; the rest runs over real sockets by the loopback tests.</summary>
+/// <summary>RPC tests that need a fake clock or raw bytes. The loopback tests cover the other cases over real sockets.</summary>
 public sealed class RpcServiceTests : IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
@@ -80,7 +80,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
         var error = ErrorAsync(stream);
         await Eventually.TrueAsync(() =>
         {
-            // The call is counted before its clock starts.
+            // The call is counted before its timer starts, so keep advancing the clock.
             _time.Advance(TimeSpan.FromSeconds(31));
             return error.IsCompleted;
         });
@@ -113,7 +113,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
         await using var stream = await _caller.OpenStreamAsync(_callee.LocalPeer, [RpcService.ProtocolId]);
         await stream.WriteAsync(RpcFrames.Request("flood", default, TimeSpan.FromSeconds(30), null));
 
-        // The pipe holds 256 KiB: the handler comes to rest after some frames of 50,000 bytes, and goes on as they are read.
+        // The pipe holds 256 KiB, so the handler blocks after a few 50,000-byte frames and resumes as they are read.
         await Eventually.TrueAsync(() => Volatile.Read(ref produced) >= 5);
         for (var i = 0; i < 50; i++)
         {
@@ -138,9 +138,9 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("ffffffffffffffffff01", RpcStatus.InvalidArgument)] // no uvarint
-    [InlineData("ffffff7f", RpcStatus.ResourceExhausted)] // announces 256 MiB
-    [InlineData("03ffffff", RpcStatus.InvalidArgument)] // no protobuf
+    [InlineData("ffffffffffffffffff01", RpcStatus.InvalidArgument)] // invalid uvarint
+    [InlineData("ffffff7f", RpcStatus.ResourceExhausted)] // declares a length of 256 MiB
+    [InlineData("03ffffff", RpcStatus.InvalidArgument)] // invalid protobuf
     [InlineData("00", RpcStatus.Unimplemented)] // version 0
     [InlineData("020801", RpcStatus.InvalidArgument)] // no method
     [InlineData("0508011201780a", RpcStatus.Unimplemented)] // method "x"
@@ -214,7 +214,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
         Assert.Equal(RpcStatus.Unavailable, e.Status);
     }
 
-    /// <summary>Waits until the other side has ended the stream.</summary>
+    /// <summary>Waits until the remote side closes or resets the stream.</summary>
     private static async Task ServedAsync(IPeerStream stream)
     {
         var answer = new byte[1024];
@@ -224,7 +224,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
         }
         catch (IOException)
         {
-            // A reset is an end as well.
+            // A reset also ends the stream.
         }
     }
 

@@ -4,13 +4,13 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
 
-/// <summary>Limits, trimming, back-off, races and simultaneous dials with real sockets.</summary>
+/// <summary>Tests connection limits, trimming, dial backoff, dial races and simultaneous dials over real sockets.</summary>
 public class ConnectionLimitTests
 {
     [Fact]
     public async Task Silent_sockets_of_one_address_keep_nobody_else_out()
     {
-        // 127.0.0.1 counts here, 127.0.0.2 stands for anybody else.
+        // Loopback is not exempt from the limits here. 127.0.0.2 represents any other host.
         await using var bob = await TestSwitch.StartAsync(o =>
             o with
             {
@@ -29,7 +29,7 @@ public class ConnectionLimitTests
             silent.Add(socket);
         }
 
-        // Those past the limit are closed at once.
+        // Sockets over the limit are closed immediately.
         await Eventually.TrueAsync(() => silent.Count(IsClosed) == 7);
         await using var alice = await TestSwitch.StartAsync();
         await Assert.ThrowsAnyAsync<IOException>(() => alice.Switch.DialAsync(Multiaddr.Parse($"/ip4/127.0.0.1/tcp/{port}")));
@@ -73,7 +73,7 @@ public class ConnectionLimitTests
         await Eventually.TrueAsync(() => strict.Switch.ConnectedPeers.Count == 2);
         await Assert.ThrowsAnyAsync<IOException>(() => others[2].Switch.DialAsync(strict.Address));
 
-        // What this peer dials itself does not count.
+        // Outbound connections do not count toward the limit.
         await strict.Switch.DialAsync(dialer.Address);
         Assert.Equal(3, strict.Switch.ConnectedPeers.Count);
         await others[0].Switch.DisconnectAsync(strict.PeerId);
@@ -129,11 +129,11 @@ public class ConnectionLimitTests
         alice.Switch.AddAddresses(id, [address]);
         await Assert.ThrowsAnyAsync<IOException>(() => alice.Switch.OpenStreamAsync(id, [TestSwitch.Echo]));
         var waiting = await Assert.ThrowsAnyAsync<IOException>(() => alice.Switch.OpenStreamAsync(id, [TestSwitch.Echo]));
-        Assert.Contains("next try is due", waiting.Message, StringComparison.Ordinal);
+        Assert.Contains("next attempt is allowed", waiting.Message, StringComparison.Ordinal);
         var dialed = await Assert.ThrowsAnyAsync<IOException>(() => alice.Switch.DialAsync(address));
-        Assert.DoesNotContain("next try is due", dialed.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("next attempt is allowed", dialed.Message, StringComparison.Ordinal);
 
-        // An address that has not failed is tried all the same.
+        // An address that has not failed is still dialed.
         await using var carol = await TestSwitch.StartAsync();
         alice.Switch.AddAddresses(carol.PeerId, [Multiaddr.Parse("/ip4/127.0.0.1/tcp/1"), carol.Address]);
         Assert.Equal([1], await alice.EchoAsync(carol.PeerId, [1]));

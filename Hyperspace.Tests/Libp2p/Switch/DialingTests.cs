@@ -7,7 +7,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
 
-/// <summary>The pure parts of dialing: back-off, order, race.</summary>
+/// <summary>Tests the dialing logic that does no I/O: backoff, address order and the staggered race.</summary>
 public class DialingTests
 {
     private static readonly TimeSpan First = TimeSpan.FromSeconds(1);

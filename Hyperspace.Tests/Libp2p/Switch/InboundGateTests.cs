@@ -44,7 +44,7 @@ public class InboundGateTests
         gate.Leave(Here);
         Assert.True(gate.TryEnter(Here));
 
-        // Its rate holds as well, though none is being upgraded.
+        // The per-IP rate limit also applies when each upgrade finishes before the next starts.
         var taken = 0;
         for (var i = 0; i < 100; i++)
         {

@@ -5,7 +5,7 @@ public class LastBytesTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    [InlineData(3_000_000)] // more than a window
+    [InlineData(3_000_000)] // larger than one stream window
     public async Task Bytes_that_are_written_as_the_last_close_the_stream_behind_them(int length)
     {
         await using var alice = await TestSwitch.StartAsync();

@@ -7,17 +7,17 @@ using Hyperspace.Libp2p.Transports;
 namespace Hyperspace.Tests.Libp2p.Switch;
 
 /// <summary>
-/// Pipes between the switches of one process, under <c>/memory</c>-like addresses: <c>/ip4/…/udp/…</c>, or circuits, which it says are
-/// limited.
+/// A transport that connects the switches of one process with pipes. It uses <c>/ip4/…/udp/…</c> addresses in place of <c>/memory</c>, and also accepts circuit
+/// addresses, whose connections it marks as limited.
 /// </summary>
 internal sealed class MemoryTransport(MemoryTransport.Network network) : ITransport
 {
-    /// <summary>The listeners that its transports share.</summary>
+    /// <summary>The listeners shared by all transports on one in-memory network.</summary>
     internal sealed class Network
     {
         public ConcurrentDictionary<Multiaddr, Channel<RawConnection>> Listeners { get; } = new();
 
-        /// <summary>Awaited in the middle of every dial.</summary>
+        /// <summary>A callback that is awaited during every dial.</summary>
         public Func<Multiaddr, CancellationToken, Task> OnDial { get; set; } = (_, _) => Task.CompletedTask;
     }
 
@@ -31,7 +31,7 @@ internal sealed class MemoryTransport(MemoryTransport.Network network) : ITransp
         await network.OnDial(target, cancellationToken);
         if (!network.Listeners.TryGetValue(target, out var listener))
         {
-            throw new IOException($"Nobody listens at {target}.");
+            throw new IOException($"No listener is bound to {target}.");
         }
 
         var limited = target.Components.Any(c => c.Protocol == "p2p-circuit");
@@ -47,7 +47,7 @@ internal sealed class MemoryTransport(MemoryTransport.Network network) : ITransp
         var incoming = Channel.CreateUnbounded<RawConnection>();
         return network.Listeners.TryAdd(address, incoming)
             ? Task.FromResult<ITransportListener>(new Listener(network, address, incoming))
-            : throw new IOException($"{address} is taken.");
+            : throw new IOException($"{address} is already in use.");
     }
 
     private static bool IsMemory(Multiaddr address) => address.Components[^1].Protocol is "udp" or "p2p-circuit";
@@ -91,7 +91,7 @@ internal sealed class MemoryTransport(MemoryTransport.Network network) : ITransp
         {
             if (disposing)
             {
-                // The reader is told first: it may be in the middle of a read.
+                // Cancel the pending read first, because a read may be in progress.
                 input.CancelPendingRead();
                 output.Complete();
             }

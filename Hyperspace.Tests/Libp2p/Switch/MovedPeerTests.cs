@@ -6,17 +6,19 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
 
-/// <summary>A peer changed its network: the connection that was there falls silent without an end, and another one leads to the peer.</summary>
+/// <summary>
+/// Tests recovery after a peer changes networks: the old connection stops responding without closing, and the peer is reachable over a new connection.
+/// </summary>
 public class MovedPeerTests(ITestOutputHelper output)
 {
     /// <summary>
-    /// On an idle machine calls and gossip go on within five seconds after a peer has connected anew. The limit leaves room
-    /// for a busy one, and is far below the minutes that a system waits for a silent connection.
+    /// The maximum recovery time. On an idle machine, calls and gossip resume within five seconds after a peer reconnects. The limit allows for a busy machine
+    /// and is far below the minutes that the operating system takes to time out a dead connection.
     /// </summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
 
-    /// <param name="providerDialedFirst">Whose was the connection that fell silent.</param>
-    /// <param name="providerNoticed">The provider's system ended the old connection; the consumer never hears of that.</param>
+    /// <param name="providerDialedFirst">Whether the provider dialed the connection that stops responding.</param>
+    /// <param name="providerNoticed">Whether the provider closes the old connection. The consumer is never notified of the close.</param>
     [ThoroughTheory]
     [InlineData(false, false)]
     [InlineData(false, true)]
@@ -48,8 +50,8 @@ public class MovedPeerTests(ITestOutputHelper output)
         await Assert.ThrowsAsync<RpcException>(() => running);
         var failed = since.Elapsed;
         output.WriteLine(
-            $"After the provider reconnected: first call {called.TotalMilliseconds:F0} ms, gossip both ways {gossiped.TotalMilliseconds:F0} ms, "
-                + $"the call that was under way failed after {failed.TotalMilliseconds:F0} ms."
+            $"After the provider reconnected: first call {called.TotalMilliseconds:F0} ms, gossip in both directions {gossiped.TotalMilliseconds:F0} "
+                + $"ms, in-flight call failed after {failed.TotalMilliseconds:F0} ms."
         );
         Assert.InRange(called, TimeSpan.Zero, Limit);
         Assert.InRange(gossiped, TimeSpan.Zero, Limit);
@@ -70,7 +72,7 @@ public class MovedPeerTests(ITestOutputHelper output)
         path.Close();
         var since = Stopwatch.StartNew();
         Assert.Equal([1, 2, 3], await CallAsync(consumer, provider, "echo"));
-        output.WriteLine($"The peer had another address: called after {since.ElapsedMilliseconds} ms.");
+        output.WriteLine($"The call succeeded at the peer's other address after {since.ElapsedMilliseconds} ms.");
         Assert.InRange(since.Elapsed, TimeSpan.Zero, Limit);
     }
 
@@ -86,7 +88,7 @@ public class MovedPeerTests(ITestOutputHelper output)
         path.Close();
         var since = Stopwatch.StartNew();
         await Task.WhenAll(consumer.GossipReachesAsync(provider), provider.GossipReachesAsync(consumer));
-        output.WriteLine($"Nobody called and nobody dialed: gossip went on after {since.ElapsedMilliseconds} ms.");
+        output.WriteLine($"Gossip resumed after {since.ElapsedMilliseconds} ms without a call or an explicit dial.");
         Assert.InRange(since.Elapsed, TimeSpan.Zero, 2 * Limit);
     }
 
@@ -111,7 +113,7 @@ public class MovedPeerTests(ITestOutputHelper output)
 
     private static Task<byte[]> CallAsync(Stack caller, Stack callee, string method) => caller.CallAsync(callee, method);
 
-    /// <summary>A switch with what runs over it.</summary>
+    /// <summary>A switch with GossipSub, Kademlia and RPC services.</summary>
     private sealed class Stack : IAsyncDisposable
     {
         private const string Topic = "news";
@@ -130,7 +132,7 @@ public class MovedPeerTests(ITestOutputHelper output)
 
         public TestSwitch Network { get; }
 
-        /// <summary>Ends when a call waits here.</summary>
+        /// <summary>Completes when a call reaches this peer's <c>wait</c> handler.</summary>
         public TaskCompletionSource Waiting { get; } = new();
 
         public GossipSubService Gossip { get; }
@@ -147,7 +149,7 @@ public class MovedPeerTests(ITestOutputHelper output)
         public async Task<byte[]> CallAsync(Stack callee, string method) =>
             (await Rpc.CallUnaryAsync(callee.Network.PeerId, method, new byte[] { 1, 2, 3 }, TimeSpan.FromSeconds(60))).ToArray();
 
-        /// <summary>Publishes ten messages a second until the other has one.</summary>
+        /// <summary>Publishes ten messages per second until the other peer receives one.</summary>
         public async Task GossipReachesAsync(Stack other)
         {
             var before = Volatile.Read(ref other._heard);

@@ -1,6 +1,6 @@
 namespace Hyperspace.Tests.Libp2p.Switch;
 
-/// <summary>Streams of protocols that the remote has agreed to before are used at once.</summary>
+/// <summary>Tests optimistic negotiation: a stream is usable immediately if the remote peer has accepted its protocol before.</summary>
 public class PromptStreamTests
 {
     [Fact]
@@ -13,7 +13,7 @@ public class PromptStreamTests
         Assert.Equal([1], await consumer.EchoAsync(provider.PeerId, [1]));
         Assert.Equal([2, 3], await consumer.EchoAsync(provider.PeerId, [2, 3]));
 
-        // From here on nobody answers.
+        // From here on, the provider does not respond.
         path.Close();
         await using var stream = await consumer.Switch.OpenStreamAsync(provider.PeerId, [TestSwitch.Echo]).WaitAsync(TestSwitch.Timeout);
         Assert.Equal(TestSwitch.Echo, stream.Protocol);

@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
 
-/// <summary>Which connections of a peer are given up, and when it is dialed anew, in virtual time.</summary>
+/// <summary>Tests, in virtual time, when a connection is declared dead and when its peer is redialed.</summary>
 public class SilenceRuleTests
 {
     private static readonly TimeSpan Step = SilenceRule<string>.Step;
@@ -46,7 +46,7 @@ public class SilenceRuleTests
             });
         Assert.Equal([4, 12, 20], dials);
 
-        // It was busy: one is heard a moment before the other.
+        // The peer was only busy: one connection responds shortly before the other.
         Assert.Empty(Look(("one", true), ("other", false)).Dead);
         Assert.True(Look(("one", false), ("other", false)).Done);
     }
@@ -61,7 +61,7 @@ public class SilenceRuleTests
         }
     }
 
-    /// <summary>Whatever the delays, a connection that answers within two seconds is kept.</summary>
+    /// <summary>For any sequence of delays, a connection that responds within two seconds is kept.</summary>
     [Property]
     public bool Who_answers_in_time_is_never_given_up(byte[] delays)
     {

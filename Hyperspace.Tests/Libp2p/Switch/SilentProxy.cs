@@ -6,8 +6,8 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Tests.Libp2p.Switch;
 
 /// <summary>
-/// A TCP proxy on loopback whose connections can fall silent: their sockets stay open and take bytes, but nothing comes out at the other
-/// end, neither data nor FIN nor RST. That is what a peer sees of another that changed its network.
+/// A loopback TCP proxy that can silently drop all traffic on its connections. The sockets stay open and accept bytes, but no data, FIN or RST reaches the
+/// other end. This simulates a remote peer that has changed networks.
 /// </summary>
 internal sealed class SilentProxy : IAsyncDisposable
 {
@@ -27,22 +27,22 @@ internal sealed class SilentProxy : IAsyncDisposable
         _accepting = AcceptAsync();
     }
 
-    /// <summary>Leads to the target, as long as <see cref="Close"/> was not called.</summary>
+    /// <summary>The address that forwards to the target until <see cref="Close"/> is called.</summary>
     public Multiaddr Address { get; }
 
-    /// <summary>Bytes that fell silent on their way.</summary>
+    /// <summary>The number of bytes that the proxy has dropped.</summary>
     public long Lost => Interlocked.Read(ref _lost);
 
     private long _lost;
 
-    /// <summary>All connections that are there fall silent; new ones work.</summary>
+    /// <summary>Drops all further traffic on existing connections. New connections work normally.</summary>
     public void Silence()
     {
         _link.Silent = true;
         _link = new Link();
     }
 
-    /// <summary>As <see cref="Silence"/>, but whoever has dialed notices at once that its connection is gone.</summary>
+    /// <summary>Like <see cref="Silence"/>, but also closes the dialer's sockets, so that the dialer detects the failure immediately.</summary>
     public void Cut()
     {
         var link = _link;
@@ -53,7 +53,7 @@ internal sealed class SilentProxy : IAsyncDisposable
         }
     }
 
-    /// <summary>All connections that are there fall silent, and nobody is taken any more.</summary>
+    /// <summary>Drops all further traffic on existing connections and stops accepting new connections.</summary>
     public void Close()
     {
         Silence();
@@ -87,7 +87,7 @@ internal sealed class SilentProxy : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // Closed.
+            // The listener was closed.
         }
     }
 
@@ -111,7 +111,7 @@ internal sealed class SilentProxy : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // That end is gone; the other hears of it below, unless the link is silent.
+            // This end has closed. The other end is closed below, unless the link is dropping traffic.
         }
 
         if (link.Silent)

@@ -260,7 +260,7 @@ public class SwitchTests
             Assert.DoesNotContain($"disconnected {bob.PeerId}", alice.News);
         }
 
-        // The other's dial may arrive after the first disconnect.
+        // Bob's dial may arrive after the first disconnect.
         await Eventually.TrueAsync(async () =>
         {
             await alice.Switch.DisconnectAsync(bob.PeerId);
@@ -321,7 +321,7 @@ public class SwitchTests
             }
             catch (SocketException)
             {
-                // Closed with a reset: as good an end.
+                // A TCP reset also counts as closed.
             }
         }
 
@@ -343,7 +343,7 @@ public class SwitchTests
         await Assert.ThrowsAnyAsync<IOException>(() => carol.Switch.DialAsync(full.Address));
         Assert.Equal([alice.PeerId], full.Switch.ConnectedPeers);
 
-        // The bucket holds two.
+        // The token bucket allows a burst of two.
         await alice.Switch.DialAsync(rare.Address);
         await carol.Switch.DialAsync(rare.Address);
         await Assert.ThrowsAnyAsync<IOException>(() => dave.Switch.DialAsync(rare.Address));
@@ -388,6 +388,6 @@ public class SwitchTests
     {
         public void PeerIdentified(PeerRecord peer) => heard.Add(peer.Peer);
 
-        public void PeerDisconnected(PeerId peer) => Assert.Fail("Nobody left.");
+        public void PeerDisconnected(PeerId peer) => Assert.Fail("Unexpected disconnect notification.");
     }
 }

@@ -7,7 +7,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
 
-/// <summary>A switch on loopback that serves ping and an echo, and notes what its observer hears.</summary>
+/// <summary>A loopback switch that serves ping and echo and records its observer events.</summary>
 internal sealed class TestSwitch : IAsyncDisposable, ISwitchObserver
 {
     public const string Echo = "/hyperspace/echo/1.0.0";
@@ -56,7 +56,7 @@ internal sealed class TestSwitch : IAsyncDisposable, ISwitchObserver
         }
     }
 
-    /// <summary>Sends data over a new echo stream, closes the writing side and returns all that came back.</summary>
+    /// <summary>Sends data over a new echo stream, closes the write side and returns all bytes received.</summary>
     public async Task<byte[]> EchoAsync(PeerId peer, byte[] data)
     {
         using var timeout = new CancellationTokenSource(Timeout);
@@ -67,14 +67,14 @@ internal sealed class TestSwitch : IAsyncDisposable, ISwitchObserver
         return await received;
     }
 
-    /// <summary>Waits until the observer's news satisfy the condition.</summary>
+    /// <summary>Waits until the recorded observer events satisfy the condition.</summary>
     public async Task UntilNewsAsync(Func<IReadOnlyCollection<string>, bool> condition)
     {
         while (!condition(News))
         {
             if (!await _newsArrived.WaitAsync(Timeout))
             {
-                Assert.Fail($"The observer heard only: {string.Join(", ", News)}");
+                Assert.Fail($"Timed out waiting for an observer event. Received: {string.Join(", ", News)}");
             }
         }
     }

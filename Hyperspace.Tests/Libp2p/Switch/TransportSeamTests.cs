@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
 
-/// <summary>Transports that are added to a switch, addresses that change while it runs, and connections that a relay limits.</summary>
+/// <summary>Tests custom transports, listen addresses that change at run time, and limited relay connections.</summary>
 public class TransportSeamTests
 {
     private static readonly Multiaddr Memory = Multiaddr.Parse("/ip4/127.0.0.1/udp/4001");

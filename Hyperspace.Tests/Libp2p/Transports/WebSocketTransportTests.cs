@@ -144,7 +144,7 @@ public class WebSocketTransportTests
         return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
     }
 
-    /// <summary>What stands in front of a peer on the web: ends TLS and passes the bytes on.</summary>
+    /// <summary>Runs a reverse proxy that terminates TLS and forwards the bytes to the peer.</summary>
     private static async Task TlsProxyAsync(TcpListener listener, X509Certificate2 certificate, int port, CancellationToken stop)
     {
         try
@@ -162,14 +162,14 @@ public class WebSocketTransportTests
                 }
                 catch (Exception e) when (e is IOException or System.Security.Authentication.AuthenticationException)
                 {
-                    // A client that does not trust the certificate goes away.
+                    // A client that does not trust the certificate disconnects.
                 }
             }
         }
         catch (OperationCanceledException) { }
     }
 
-    /// <summary>The connection ends, orderly or not.</summary>
+    /// <summary>Asserts that the connection is closed, either gracefully or by a reset.</summary>
     private static async Task EndAsync(Func<Task<int>> read)
     {
         try

@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Libp2p.Transports;
 
 public class WebSocketUpgradeTests
 {
-    // The example of RFC 6455, section 1.3.
+    // The example from RFC 6455, section 1.3.
     private const string Key = "dGhlIHNhbXBsZSBub25jZQ==";
     private const string Accept = "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=";
 
@@ -98,7 +98,7 @@ public class WebSocketUpgradeTests
         await Assert.ThrowsAnyAsync<IOException>(() => HttpHead.ReadAsync(stream, CancellationToken.None));
     }
 
-    /// <summary>Gives its bytes in pieces.</summary>
+    /// <summary>A stream that returns its bytes in chunks of random size.</summary>
     private sealed class Trickle(byte[] bytes, Random random) : MemoryStream(bytes)
     {
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>

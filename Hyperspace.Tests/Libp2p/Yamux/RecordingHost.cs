@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.Yamux;
 
 namespace Hyperspace.Tests.Libp2p.Yamux;
 
-/// <summary>Takes a session's effects: frames into a buffer, the rest into lists.</summary>
+/// <summary>Records the effects of a Yamux session: sent frames in a buffer, and all other effects in lists.</summary>
 internal sealed class RecordingHost : IYamuxHost
 {
     public MemoryStream Sent { get; } = new();
@@ -52,7 +52,7 @@ internal sealed class RecordingHost : IYamuxHost
 
     public void RemoteGoingAway(uint reason) => GoAways.Add(reason);
 
-    /// <summary>What was sent since the last call.</summary>
+    /// <summary>Returns the bytes sent since the last call and clears the buffer.</summary>
     public byte[] Take()
     {
         var bytes = Sent.ToArray();

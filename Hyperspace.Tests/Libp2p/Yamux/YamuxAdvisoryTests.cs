@@ -2,13 +2,13 @@ using Hyperspace.Libp2p.Yamux;
 
 namespace Hyperspace.Tests.Libp2p.Yamux;
 
-/// <summary>Published advisories of other Yamux implementations, held against this one.</summary>
+/// <summary>Tests for vulnerabilities described in the security advisories of other Yamux implementations.</summary>
 public class YamuxAdvisoryTests
 {
     private static readonly TimeSpan Start = TimeSpan.Zero;
     private readonly RecordingHost _host = new();
 
-    /// <summary>CVE-2026-32314: a data frame that opens a stream and announces a byte more than the first window.</summary>
+    /// <summary>CVE-2026-32314: a data frame that opens a stream and declares one byte more than the initial window.</summary>
     [Fact]
     public void GHSA_vxx9_2994_q338_an_opening_frame_past_the_window_is_refused_at_its_header()
     {

@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.Yamux;
 
 namespace Hyperspace.Tests.Libp2p.Yamux;
 
-/// <summary>Two sessions back to back under random use, random piece sizes and random bytes.</summary>
+/// <summary>Tests two connected Yamux sessions with random operations, chunk sizes and data.</summary>
 public class YamuxPairProperties
 {
     [Property(MaxTest = 25)]
@@ -84,7 +84,7 @@ public class YamuxPairProperties
             random.NextBytes(bytes);
             if (i % 2 == 0)
             {
-                // Near the truth: plausible headers, so that the deeper rules are reached.
+                // Use plausible headers, so that the input reaches the later validation rules.
                 for (var at = 0; at + YamuxHeader.Size <= bytes.Length; at += YamuxHeader.Size)
                 {
                     new YamuxHeader((YamuxType)random.Next(4), (YamuxFlags)random.Next(16), (uint)random.Next(4), (uint)random.Next(30)).Write(
@@ -99,12 +99,14 @@ public class YamuxPairProperties
             }
             catch (YamuxException)
             {
-                // The one error that it may raise.
+                // The only exception that the session may throw.
             }
         }
     }
 
-    /// <summary>Carries what was sent both ways, in random pieces, until nothing more is sent; receivers consume at once.</summary>
+    /// <summary>
+    /// Transfers pending bytes in both directions, in chunks of random size, until neither session sends more. Receivers consume data immediately.
+    /// </summary>
     private static void Exchange(Random random, YamuxSession[] sessions, RecordingHost[] hosts, TimeSpan now, Dictionary<(int Side, uint Id), long> consumed)
     {
         bool moved;

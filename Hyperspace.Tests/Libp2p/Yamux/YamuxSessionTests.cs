@@ -62,7 +62,7 @@ public class YamuxSessionTests
         Assert.Equal((YamuxFlags.Rst, 3u), (_host.Frames[^1].Flags, _host.Frames[^1].StreamId));
         Assert.Equal(400, _host.Received[3].Length);
 
-        // What the lost stream left counts until its reader is done with it.
+        // The unread bytes of a reset stream count toward the budget until its reader discards them.
         Receive(session, YamuxType.Data, YamuxFlags.Syn, 5, new byte[1]);
         Assert.Equal([3u, 5u], _host.ResetStreams);
         session.Discard(_host.Opened[1], Start);
@@ -186,19 +186,19 @@ public class YamuxSessionTests
     }
 
     [Theory]
-    [InlineData("010000000000000100000000")] // another version
-    [InlineData("000400000000000100000000")] // an unknown type
-    [InlineData("000000000000000000000001")] // data for the session
+    [InlineData("010000000000000100000000")] // unsupported version
+    [InlineData("000400000000000100000000")] // unknown frame type
+    [InlineData("000000000000000000000001")] // data on stream 0
     [InlineData("000100010000000000000000")] // opens stream 0
-    [InlineData("000100010000000200000000")] // opens a stream with our parity
+    [InlineData("000100010000000200000000")] // opens a stream with the local side's id parity
     [InlineData("000200010000000500000000")] // a ping on a stream
-    [InlineData("000200020000000000000009")] // a pong that nobody asked for
+    [InlineData("000200020000000000000009")] // unsolicited pong
     [InlineData("000200000000000000000009")] // a ping without a flag
-    [InlineData("000300000000000700000000")] // goes away on a stream
-    [InlineData("000000010000000100040001")] // more data than the first window, judged at the header
+    [InlineData("000300000000000700000000")] // GoAway on a stream
+    [InlineData("000000010000000100040001")] // more data than the initial window, rejected at the header
     [InlineData("00000000000000017fffffff")] // 2 GiB for a stream that does not exist
     [InlineData("000100010000000100000000" + "000100010000000100000000")] // opens the same stream twice
-    [InlineData("0001000100000001fffc0000")] // opens the window past 4 GiB
+    [InlineData("0001000100000001fffc0000")] // grows the window beyond 4 GiB
     public void Whoever_breaks_the_rules_is_found_out(string hex) => Assert.Throws<YamuxException>(() => _listener.Receive(Convert.FromHexString(hex), Start));
 
     [Fact]

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Micropayments.Bridge;
 
-/// <summary>A transfer closes its channel once and opens one with what came back, wherever it is cut off.</summary>
+/// <summary>Tests that a transfer closes its channel once and opens one new channel with the refund, wherever the transfer is interrupted.</summary>
 public class TransferStateTests
 {
     private static readonly ChannelKey Key = new("12D3KooW", Currency.Usdc);
@@ -20,7 +20,7 @@ public class TransferStateTests
         ["transfer-failed:1"] = new TransferEvents.Failed(new("0xaa"), "no"),
     };
 
-    // Frozen: what is in somebody's journal is read for ever.
+    // These bytes are frozen, because existing journals must always stay readable.
     [Theory]
     [InlineData("transfer-begun:1", "0a0430786161120d313244334b6f6f573a555344431a08313244334b6f6f572204555344432890a931308542388081dcb5b9b592ef08")]
     [InlineData("transfer-closed:1", "0a043078616110d804")]
@@ -53,7 +53,7 @@ public class TransferStateTests
             var happened = TransferState.Observe(transfer, world.Channels);
             if (happened is null)
             {
-                // The step may be carried out although nobody hears of it.
+                // The step may execute even though its response is lost.
                 var answer = transfer.Step == TransferStep.Closing ? world.Close() : world.Open(transfer.Moved);
                 happened = answer is Refusal refused
                     ? TransferState.Observe(transfer, world.Channels) ?? TransferState.Decide(transfer, refused)
@@ -103,7 +103,7 @@ public class TransferStateTests
         var state = new TransferState().Apply(Records["transfer-begun:1"]);
         Assert.Null(TransferState.Decide(state.Transfers[new("0xaa")], new Refusal(ErrorCodes.PeerUnreachable, "away")));
         Assert.Contains(
-            "as it was",
+            "is unchanged",
             Assert.IsType<TransferEvents.Failed>(TransferState.Decide(state.Transfers[new("0xaa")], new Refusal(ErrorCodes.ChannelRefused, "no"))).Reason,
             StringComparison.Ordinal
         );
@@ -126,7 +126,7 @@ public class TransferStateTests
             Refunded = Amount.MicroUsdc(0),
         };
 
-    /// <summary>The channels of one payee, as the payer's side has them: slow, and often not heard.</summary>
+    /// <summary>Simulates the payer's channels to one payee. Operations complete slowly, and responses are often lost.</summary>
     private sealed class World(Random random)
     {
         public List<PayerChannelView> Channels { get; } = [Channel("0xaa", 808080, 1000, 400)];

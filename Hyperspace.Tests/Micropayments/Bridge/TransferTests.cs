@@ -16,7 +16,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Micropayments.Bridge;
 
-/// <summary>A channel between two peers moves from one chain to another: two anvils, real channels on both sides, to the unit.</summary>
+/// <summary>
+/// Transfers a channel between two peers from one chain to another, using two anvil nodes and real channel actors, and checks exact balances.
+/// </summary>
 public sealed class TransferTests
 {
     private const ulong From = 808080;
@@ -57,7 +59,7 @@ public sealed class TransferTests
         var escrowed = await on.Second.Reader.ChannelAsync(on.Second.Options.Escrow!.Value, ChannelIds.ToBytes(done.NewChannelId!.Value), default);
         Assert.Equal<UInt128>(600, escrowed!.Deposit);
 
-        // The same two go on over it.
+        // Payments between the same peers continue over the new channel.
         Assert.Equal(
             PaymentOutcome.Accepted,
             (

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>Prices of failed calls that are given back: the rules of both sides.</summary>
+/// <summary>Tests the payer's and the payee's rules for refunding failed calls.</summary>
 public class CallRefundsTests
 {
     private static readonly PayeeChannelState Paid = Done(
@@ -25,7 +25,7 @@ public class CallRefundsTests
         Assert.Null(again.Event);
         Assert.Equal([1, 2], ((CallRefunded)again.Reply).Record);
 
-        // The same call is not run again for it, and another one needs no higher voucher.
+        // The refunded call is not run again, and another call needs no higher voucher.
         Assert.True(((VoucherAccepted)state.Decide(ChannelPair.Accept("a", 100, 100)).Reply) is { Repeated: true, WasDelivered: true });
         state = Done(state, state.Decide(ChannelPair.Accept("b", 100, 100)));
         Assert.Equal((100UL, 100UL), (state.SpentMicro, state.AcceptedMicro));
@@ -155,7 +155,7 @@ public class CallRefundsTests
         var after = payer.Decide(refund, ByteString.Empty, null, totalMicro: 100) is { } counted ? payer.Apply(counted) : payer;
         Assert.Equal((lost, 100UL), (after.AcceptedMicro, after.CallRefundsMicro));
 
-        // One that was given back after that counts.
+        // A refund made after the reconciliation is counted.
         Assert.Equal(100UL, payer.Decide(refund, ByteString.Empty, null, totalMicro: 200)!.AmountMicro);
     }
 
@@ -174,7 +174,7 @@ public class CallRefundsTests
             Currency = "USDC",
         };
 
-        // While the payee has not opened the other one, this one is in use.
+        // The current channel stays in use until the payee opens its replacement.
         var proposed = payer.Apply(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), another));
         Assert.Null(proposed.Decide(refund, ByteString.Empty, null)!.EarlierChannelId);
         Assert.Equal(0UL, proposed.Apply(proposed.Decide(refund, ByteString.Empty, null)!).Apply(new PayerChannelEvents.Withdrawn()).AcceptedMicro);

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>The bytes of the payments journal, frozen: a journal that was written once must be readable for ever.</summary>
+/// <summary>Freezes the serialized format of the payments journal, because existing journals must always stay readable.</summary>
 public class ChannelJournalTests
 {
     private static readonly ChannelTerms Terms = new() { ChainId = 5 };

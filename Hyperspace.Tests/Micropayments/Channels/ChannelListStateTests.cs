@@ -56,7 +56,7 @@ public class ChannelListStateTests
             state.Decide(new ChannelListCommands.AdmitPayee(new("b"), "other", Amount.MicroUsdc(1_001)), MaxCreditMicro).Refusal!.Code
         );
 
-        // Lowered below what it owes: nothing more until it has paid.
+        // A limit below the current debt leaves no credit until the payer pays.
         state = state.Apply(state.Decide(set with { Limit = Amount.MicroUsdc(0) })!);
         Assert.Equal(
             (0UL, 0),

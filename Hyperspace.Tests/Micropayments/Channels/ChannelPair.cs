@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>A payer and a payee with fixed keys, their terms, and shorthands for the commands between them.</summary>
+/// <summary>A payer and a payee with fixed keys, their channel terms, and factory methods for the commands that they exchange.</summary>
 internal static class ChannelPair
 {
     public const ulong DepositMicro = 1_000;
@@ -30,11 +30,11 @@ internal static class ChannelPair
 
     public static PayerId PayerId { get; } = new(Payer.PeerId.ToString());
 
-    /// <summary>The payer's side, open and unused.</summary>
+    /// <summary>The payer's state of an open, unused channel.</summary>
     public static PayerChannelState OpenPayer { get; } =
         new PayerChannelState(Key).Apply(new PayerChannelEvents.Proposed(Payee.PeerId.ToString(), Terms)).Apply(new PayerChannelEvents.Confirmed());
 
-    /// <summary>The payee's side, open and unused.</summary>
+    /// <summary>The payee's state of an open, unused channel.</summary>
     public static PayeeChannelState OpenPayee { get; } = new PayeeChannelState(ChannelId).Apply(new PayeeChannelEvents.Opened(PayerId, Terms));
 
     public static PeerIdentity Identity(byte seed)

@@ -5,19 +5,21 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>Calls between the peers of one test, without sockets: who is not <see cref="Reachable"/> is unavailable, as over a real network.</summary>
+/// <summary>
+/// An in-memory RPC network for the peers of one test. While <see cref="Reachable"/> is false, calls fail as unavailable, as on a real network.
+/// </summary>
 internal sealed class LoopbackNetwork
 {
     private readonly ConcurrentDictionary<PeerId, LoopbackRpc> _peers = new();
     private int _calls;
 
-    /// <summary>Whether calls arrive.</summary>
+    /// <summary>Whether requests are delivered.</summary>
     public bool Reachable { get; set; } = true;
 
-    /// <summary>Whether what is answered to calls that arrived comes back.</summary>
+    /// <summary>Whether responses to delivered requests reach the caller.</summary>
     public bool Answers { get; set; } = true;
 
-    /// <summary>Calls that were tried.</summary>
+    /// <summary>The number of calls attempted.</summary>
     public int Calls => _calls;
 
     public IRpc Join(PeerId peer) => _peers[peer] = new LoopbackRpc(this, peer);

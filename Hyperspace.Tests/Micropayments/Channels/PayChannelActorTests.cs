@@ -14,7 +14,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>Both sides on the real engine, each with its own journal.</summary>
+/// <summary>Tests both sides of a channel on the real engine, each with its own journal.</summary>
 public sealed class PayChannelActorTests : IAsyncLifetime
 {
     private readonly LoopbackNetwork _network = new();
@@ -55,7 +55,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         var third = await PayAndServeAsync("c", 50);
         Assert.Equal(300UL, third.Voucher.CumulativeMicro);
 
-        // A replay of what was served before the restart is recognised, not charged.
+        // A replay of a request that was served before the restart is recognized and not charged.
         var replay = (VoucherAccepted)await AcceptAsync((await PayAsync("a", 100)).Voucher, "a", 100);
         Assert.Equal((true, true, 300UL), (replay.Repeated, replay.WasDelivered, replay.Spent.MicroUnits));
     }
@@ -162,7 +162,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         await _payee.RestartAsync();
         await CloseAndCheckAsync(600, 100);
 
-        // The credit that was not used is free again, and another channel opens.
+        // The unused credit is released, so another channel can be opened.
         Assert.Equal(ErrorCodes.ChannelNotFound, ((Refusal)await SendAsync("c", 1)).Code);
         Assert.Equal(
             4_400UL,
@@ -202,7 +202,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         Assert.Equal(200UL, (await PayAsync("b", 100)).Voucher.CumulativeMicro);
         Assert.Equal(PaymentOutcome.Accepted, (await ResolveAsync("a")).Outcome);
 
-        // "b" never left: the payee calls it unpaid, and means it.
+        // "b" is never sent. The payee reports it as unpaid and rejects it from then on.
         var lost = await PayAsync("b", 100);
         await _payer.RestartAsync();
         Assert.Equal(new PaymentStatus("b", PaymentOutcome.Refused, Amount.MicroUsdc(0)), await ResolveAsync("b"));
@@ -309,7 +309,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         Assert.Equal(ErrorCodes.PaymentOverDeposit, refusal.Code);
         Assert.Contains("ledger limit", refusal.Message, StringComparison.Ordinal);
 
-        // What is left can still be used; then the payee gives more, and the payer hears of it.
+        // The remaining credit can still be spent. The payee then grants more credit, and the payer picks it up.
         await _payer.RestartAsync();
         await PayAndServeAsync("r9", 100);
         Assert.Equal(ErrorCodes.PaymentOverDeposit, (await Payer.Ask<Refusal>(Pay("r10", 1), EngineFixture.Timeout)).Code);
@@ -335,7 +335,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     [Fact]
     public async Task A_channel_that_another_one_has_followed_says_so_and_its_rest_comes_back()
     {
-        // As a payer of an earlier version has done it once a deposit was used up.
+        // Reproduces a legacy payer, which replaced a channel once its deposit was exhausted.
         await PayAndServeAsync("a", 700);
         var first = Assert.Single((await TotalsAsync(_payer)).Paying);
         await _payer.RestartAsync();
@@ -344,7 +344,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         Assert.Equal([ChannelPhase.Replaced, ChannelPhase.Open], (await TotalsAsync(_payer)).Paying.Select(c => c.Phase));
 
         var refusal = await Payer.Ask<Refusal>(Pay("c", 3_001), EngineFixture.Timeout);
-        Assert.Contains("Close the channels that were replaced: 0.0003 USDC", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("Close the replaced channels to release 0.0003 USDC", refusal.Message, StringComparison.Ordinal);
         var closed = await Payer.Ask<PayerChannelView>(new PayerChannelCommands.Close(ChannelPair.Key, first.ChannelId), EngineFixture.Timeout);
         Assert.Equal(
             (first.ChannelId, ChannelPhase.Closed, 700UL, 300UL),
@@ -359,7 +359,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         );
     }
 
-    /// <summary>Writes into the payer's journal that another channel was opened in place of the one in use, and opens it at the payee.</summary>
+    /// <summary>Records in the payer's journal that a new channel replaced the current channel, and opens the new channel at the payee.</summary>
     private async Task FollowAsync()
     {
         var open = ChannelPair.Open(terms => terms.Salt = ChannelPair.Bytes(1, 32));

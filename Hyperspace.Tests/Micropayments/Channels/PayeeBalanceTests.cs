@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>Vouchers without a request, what is spent of them, and a channel's end.</summary>
+/// <summary>Tests the payee's handling of vouchers without a request, spending from the balance, and closing a channel.</summary>
 public class PayeeBalanceTests
 {
     private static readonly PayerId PayerId = ChannelPair.PayerId;

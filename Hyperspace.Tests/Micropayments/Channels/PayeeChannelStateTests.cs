@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Micropayments.Channels;
 
 public class PayeeChannelStateTests
 {
-    /// <summary>After one accepted voucher: accepted 300, spent 100, deposit 1,000.</summary>
+    /// <summary>The state after one accepted voucher: 300 accepted, 100 spent, and a deposit of 1,000.</summary>
     private static readonly PayeeChannelState Used = Take(ChannelPair.OpenPayee, ChannelPair.Accept("first", 300, 100));
 
     [Fact]
@@ -27,13 +27,13 @@ public class PayeeChannelStateTests
     public static TheoryData<string, string, object> Refusals() =>
         new()
         {
-            { "replayed for more than is left of it", ErrorCodes.PaymentStaleVoucher, ChannelPair.Accept("second", 300, 201) },
-            { "lower, for more than is left", ErrorCodes.PaymentStaleVoucher, ChannelPair.Accept("second", 299, 201) },
-            { "replayed for nothing", ErrorCodes.PaymentStaleVoucher, ChannelPair.Accept("second", 300, 0) },
-            { "too little", ErrorCodes.PaymentInsufficient, ChannelPair.Accept("second", 301, 202) },
+            { "replayed for more than the remaining balance", ErrorCodes.PaymentStaleVoucher, ChannelPair.Accept("second", 300, 201) },
+            { "lower voucher for more than the remaining balance", ErrorCodes.PaymentStaleVoucher, ChannelPair.Accept("second", 299, 201) },
+            { "replayed for a price of zero", ErrorCodes.PaymentStaleVoucher, ChannelPair.Accept("second", 300, 0) },
+            { "insufficient amount", ErrorCodes.PaymentInsufficient, ChannelPair.Accept("second", 301, 202) },
             { "over the deposit", ErrorCodes.PaymentOverDeposit, ChannelPair.Accept("second", 1_001, 100) },
-            { "the largest amount there is", ErrorCodes.PaymentOverDeposit, ChannelPair.Accept("second", ulong.MaxValue, 100) },
-            { "a price beyond everything", ErrorCodes.PaymentInsufficient, ChannelPair.Accept("second", 1_000, Amount.MaxMicroUnits) },
+            { "maximum 64-bit amount", ErrorCodes.PaymentOverDeposit, ChannelPair.Accept("second", ulong.MaxValue, 100) },
+            { "maximum price", ErrorCodes.PaymentInsufficient, ChannelPair.Accept("second", 1_000, Amount.MaxMicroUnits) },
             {
                 "signed by someone else",
                 ErrorCodes.PaymentBadSignature,
@@ -59,7 +59,7 @@ public class PayeeChannelStateTests
                 }
             },
             {
-                "of another channel",
+                "for another channel",
                 ErrorCodes.PaymentBadSignature,
                 ChannelPair.Accept("second", 400, 100) with
                 {
@@ -84,7 +84,7 @@ public class PayeeChannelStateTests
                 }
             },
             { "without a request id", ErrorCodes.InvalidParams, ChannelPair.Accept("", 400, 100) },
-            { "with an endless request id", ErrorCodes.InvalidParams, ChannelPair.Accept(new string('x', 129), 400, 100) },
+            { "with an oversized request id", ErrorCodes.InvalidParams, ChannelPair.Accept(new string('x', 129), 400, 100) },
         };
 
     [Theory]
@@ -108,7 +108,7 @@ public class PayeeChannelStateTests
     [Fact]
     public void A_voucher_that_is_not_above_what_was_accepted_serves_what_the_balance_covers()
     {
-        // Two vouchers that were on their way at once and changed places.
+        // Two concurrent vouchers arrive out of order.
         var decision = Used.Decide(ChannelPair.Accept("second", 200, 200));
         Assert.Equal(new PayeeChannelEvents.VoucherTaken("second", 200, 200, ByteString.Empty), decision.Event);
         var after = Used.Apply(decision.Event!);
@@ -207,8 +207,8 @@ public class PayeeChannelStateTests
             { "another chain", ChannelPair.Open(t => t.ChainId++) },
             { "another currency", ChannelPair.Open(t => t.Currency = "EURC") },
             { "no deposit", ChannelPair.Open(t => t.DepositMicro = 0) },
-            { "a deposit over the largest amount", ChannelPair.Open(t => t.DepositMicro = Amount.MaxMicroUnits + 1) },
-            { "the largest deposit there is", ChannelPair.Open(t => t.DepositMicro = ulong.MaxValue) },
+            { "a deposit above the maximum amount", ChannelPair.Open(t => t.DepositMicro = Amount.MaxMicroUnits + 1) },
+            { "the maximum 64-bit deposit", ChannelPair.Open(t => t.DepositMicro = ulong.MaxValue) },
             { "someone else's wallet", ChannelPair.Open(t => t.Payer = ByteString.CopyFrom(ChannelPair.Stranger.Wallet.Address.Span)) },
             { "someone else's binding", ChannelPair.Open() with { PayerBinding = ChannelPair.Stranger.Binding } },
             { "no binding", ChannelPair.Open() with { PayerBinding = new IdentityBinding() } },

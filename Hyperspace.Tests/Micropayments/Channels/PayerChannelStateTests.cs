@@ -20,7 +20,7 @@ public class PayerChannelStateTests
         Assert.IsType<PayDecision.AskCredit>(proposed.Apply(new PayerChannelEvents.Withdrawn()).Decide(ChannelPair.Pay("a", 100)));
     }
 
-    /// <summary>Else its deposit would lie in the escrow, and this peer would know nothing of it.</summary>
+    /// <summary>Otherwise, the deposit would stay in the escrow and this peer would have no record of it.</summary>
     [Fact]
     public void No_payment_puts_another_channel_in_the_place_of_one_that_is_being_funded()
     {
@@ -31,14 +31,14 @@ public class PayerChannelStateTests
         var dear = ChannelPair.Pay("a", funding.DepositMicro + 1);
         Assert.Equal(ErrorCodes.Conflict, Assert.IsType<PayDecision.Refuse>(funding.Decide(dear)).Refusal.Code);
 
-        // The deposit may have been sent while the payee was asked for credit.
+        // The deposit may have been sent while the credit query to the payee was in flight.
         Assert.Equal(ErrorCodes.Conflict, MakeRoom(funding, dear.Price.MicroUnits, 1_000_000).Refusal?.Code);
     }
 
     [Fact]
     public void Payments_that_a_restored_journal_has_lost_count_when_the_payee_proves_them()
     {
-        // 100 is known, "b" is in flight, and the payee has served for 400.
+        // The journal has 100 paid and "b" in flight, but the payee has served calls worth 400.
         var old = InFlight.Apply(InFlight.Resolve("a", accepted: true)!).Apply(new PayerChannelEvents.VoucherIssued("b", 50, 150));
         var standing = new ChannelStanding
         {
@@ -91,7 +91,7 @@ public class PayerChannelStateTests
     [InlineData(951UL, 50UL, null)]
     public void An_open_deposit_is_raised_by_what_it_lacks_at_least(ulong price, ulong room, ulong? raised)
     {
-        // Of 1000, 100 is used.
+        // 100 of the deposit of 1,000 is spent.
         var used = InFlight.Apply(InFlight.Resolve("a", accepted: true)!);
         Assert.Equal(raised, (MakeRoom(used, price, room).Event as PayerChannelEvents.TopUpBegun)?.DepositMicro);
         Assert.Equal((null, null), MakeRoom(used.Apply(new PayerChannelEvents.TopUpBegun(2_000)), price, room));
@@ -157,7 +157,7 @@ public class PayerChannelStateTests
             },
             { "terms with another chain", ErrorCodes.ChannelRefused, ChannelPair.Pay("b", 1) with { Terms = new PaymentTerms(terms) { ChainId = 1 } } },
             {
-                "damaged terms",
+                "malformed terms",
                 ErrorCodes.ChannelRefused,
                 ChannelPair.Pay("b", 1) with
                 {
@@ -226,7 +226,7 @@ public class PayerChannelStateTests
     [InlineData(ulong.MaxValue, true, true, 100UL, 0)]
     public void What_a_payee_holds_counts_as_paid_up_to_what_was_signed(ulong heldMicro, bool saysPaid, bool accepted, ulong acceptedMicro, int contradictions)
     {
-        // A voucher over 300 was called refused before the one over 100 was signed.
+        // A voucher for 300 was reported as refused before the voucher for 100 was signed.
         var state = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("dear", 300, 300));
         state = state.Apply(state.Resolve("dear", accepted: false)!).Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100));
         state = state.Apply(
@@ -287,13 +287,13 @@ public class PayerChannelStateTests
         Assert.IsType<PayDecision.Wait>(state.Decide(ChannelPair.Pay("d", 1)));
         Assert.Equal(new PayDecision.Repeat(50, 150), state.Decide(ChannelPair.Pay("b", 50)));
 
-        // The middle one is refused: what it signed is balance for those after it.
+        // The middle payment is refused, so its amount becomes balance for later payments.
         state = state.Apply(state.Resolve("b", accepted: false)!);
         Assert.Equal(new PayDecision.Issue(new("d", 1, 108)), state.Decide(ChannelPair.Pay("d", 1)));
         Assert.IsType<PayDecision.Wait>(state.Decide(ChannelPair.Pay("d", 900)));
         Assert.Equal((157UL, 107UL, 0UL), (state.SignedMicro, state.InFlightMicro, state.AcceptedMicro));
 
-        // A contradiction makes it one at a time.
+        // A contradiction reduces the window to one voucher.
         state = state.Apply(new PayerChannelEvents.Resolved("a", true, HeldMicro: 120));
         Assert.Equal((120UL, 1), (state.AcceptedMicro, state.Contradictions));
         Assert.IsType<PayDecision.Wait>(state.Decide(ChannelPair.Pay("d", 1)));

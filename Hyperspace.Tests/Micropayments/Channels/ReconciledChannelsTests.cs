@@ -9,12 +9,12 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>What a payer believes of channels and payments that its journal does not have.</summary>
+/// <summary>Tests which reported channels and payments a payer accepts when they are missing from its journal.</summary>
 public class ReconciledChannelsTests
 {
     private static readonly PayerChannelState Unknown = new(ChannelPair.Key);
 
-    /// <summary>What an honest payee says of a channel over which 400 was spent, and 50 given back.</summary>
+    /// <summary>An honest payee's report of a channel with 400 spent and 50 refunded.</summary>
     private static ProvenChannel Reported { get; } =
         new()
         {
@@ -115,7 +115,7 @@ public class ReconciledChannelsTests
         var ended = Unknown.Apply(Reconcile(Unknown, Unknown.AsHeld(Reported, Held(1_500) with { Settled = 410, Finalized = true })!)!);
         Assert.Equal((false, true, 410UL), (ended.IsOpen, ended.Used[0].Funded, ended.Used[0].SettledMicro));
 
-        // One of this journal is read again only if the payee tells it otherwise.
+        // For a channel in this journal, the escrow is read again only if the payee's report differs.
         Assert.True(Funded.IsEscrowAsked(onTrust));
         onTrust.Standing.DepositMicro = ChannelPair.DepositMicro;
         Assert.True(Funded.IsEscrowAsked(onTrust));

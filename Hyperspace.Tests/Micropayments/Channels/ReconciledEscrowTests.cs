@@ -17,7 +17,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>A payer whose journal was lost has money in an escrow: its payee names the channel, and the chain tells what lies there.</summary>
+/// <summary>
+/// Tests a payer that has lost its journal but has funds in an escrow. The payee reports the channel, and the payer reads the deposit from the chain.
+/// </summary>
 public class ReconciledEscrowTests
 {
     private const ulong DepositMicro = 500;

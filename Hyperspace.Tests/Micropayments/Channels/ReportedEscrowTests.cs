@@ -15,7 +15,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>A payer's journal lacks a channel with a deposit in an escrow, and the payee lies about it.</summary>
+/// <summary>Tests a payee that misreports an escrow channel that is missing from the payer's journal.</summary>
 public sealed class ReportedEscrowTests
 {
     private static readonly FakeChain Chain = new(
@@ -50,7 +50,7 @@ public sealed class ReportedEscrowTests
         Assert.Equal((true, 1_000UL), (known.OnChain, known.Deposit.MicroUnits));
     }
 
-    /// <summary>The deposit is said to be more, and credit.</summary>
+    /// <summary>Creates a reply that overstates the deposit and reports it as credit.</summary>
     private static ChannelTermsReply Lie(ChannelTerms channel) =>
         new()
         {

@@ -14,7 +14,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
-/// <summary>Payments by hand out of a session's budget of 1000, over a channel that holds more.</summary>
+/// <summary>Tests manual payments from a session with a budget of 1,000, over a channel with a larger deposit.</summary>
 public sealed class SessionPaymentTests : IAsyncLifetime
 {
     private static readonly SessionId Session = SessionId.Of("ses_pays")!.Value;
@@ -47,7 +47,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
         Assert.Equal((700UL, 1L), await ReceivedAsync());
         Assert.Equal(ErrorCodes.SessionNotFound, ((Refusal)await SendAsync("c", 1, SessionId.Of("ses_none"))).Code);
 
-        // What is left is spent to the unit, and the trace tells of both.
+        // The exact remainder can be spent, and the trace records both payments.
         Assert.Equal(Paid(300, "d"), await SendAsync("d", 300));
         var view = await AskSessionAsync(new SessionCommands.Get(Session));
         Assert.True(view.Budget.Remaining.IsZero);
@@ -89,7 +89,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
         }
 
         _network.Answers = true;
-        await Eventually.TrueAsync(async () => await BudgetAsync() == (600, 0), what: "the session knows that it was paid");
+        await Eventually.TrueAsync(async () => await BudgetAsync() == (600, 0), what: "the session has committed the payment");
         Assert.Equal(Paid(600), await SendAsync("a", 600));
         Assert.Equal((600UL, 0UL), await BudgetAsync());
         Assert.Equal((600UL, 1L), await ReceivedAsync());
@@ -102,7 +102,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
         _network.Reachable = false;
         Assert.Equal(PaymentOutcome.Unknown, Assert.IsType<PaymentStatus>(await SendAsync("a", 600)).Outcome);
         _network.Reachable = true;
-        await Eventually.TrueAsync(async () => await BudgetAsync() == (0, 0), what: "the session knows that it was not paid");
+        await Eventually.TrueAsync(async () => await BudgetAsync() == (0, 0), what: "the session has released the reservation");
         Assert.Equal((0UL, 0L), await ReceivedAsync());
 
         for (var i = 0; i < 2; i++)
@@ -141,7 +141,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
         return (budget.Spent.MicroUnits, budget.Reserved.MicroUnits);
     }
 
-    /// <summary>What the payee has, by its own journal.</summary>
+    /// <summary>Returns the amount and the number of vouchers that the payee's journal has recorded.</summary>
     private async Task<(ulong Spent, long Vouchers)> ReceivedAsync()
     {
         var totals = await _payee.Get<ActorKeys.Channels>().Ask<ChannelTotals>(new GetChannelTotals(), EngineFixture.Timeout);

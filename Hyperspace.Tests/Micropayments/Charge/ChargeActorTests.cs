@@ -11,7 +11,7 @@ using Hyperspace.Tests.Engine;
 
 namespace Hyperspace.Tests.Micropayments.Charge;
 
-/// <summary>Charges in the real engine, on a journal of their own, beside a chain that says what the test wants.</summary>
+/// <summary>Tests charges on the real engine, with a dedicated journal and a fake chain.</summary>
 public sealed class ChargeActorTests : IAsyncLifetime
 {
     private readonly FakeChain _chain = new(Payer.Chain);
@@ -74,7 +74,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
         Assert.All(answers, answer => Assert.Equal(ErrorCodes.JournalFailed, Assert.IsType<Refusal>(answer).Code));
         _engine.SetFull("payments.db", false);
 
-        // Until its shard knows that the payer's actor has stopped, callers are told the same.
+        // Callers get the same error until the shard detects that the payer's actor has stopped.
         var view = await Eventually.SeenAsync(() => AskAsync(new ChargeCommands.Get(_payer.Key)), answer => answer is ChargeView);
         Assert.Equal(1, ((ChargeView)view).Payments);
         Assert.IsType<ChargeAccepted>(await AskAsync(Accept(2, "b", micro: 100)));

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Micropayments.Charge;
 
-/// <summary>The bytes of the charges' journal, frozen: what was written once must be readable for ever.</summary>
+/// <summary>Freezes the serialized format of the charge journal, because existing journals must always stay readable.</summary>
 public class ChargeJournalTests
 {
     private static readonly ChargeAuthorization Authorization = new(5, "0x01", "0x02", "0x03", Amount.MicroUsdc(1000), 6, 7, "0x04", "0x05");

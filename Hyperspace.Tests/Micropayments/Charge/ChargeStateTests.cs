@@ -10,7 +10,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Micropayments.Charge;
 
-/// <summary>The charges of one payer: an authorization counts once, within cap and funds, and no micro-unit is made or lost.</summary>
+/// <summary>Tests the charges of one payer. An authorization counts once, within the cap and the payer's funds, and no micro-unit is created or lost.</summary>
 public class ChargeStateTests
 {
     private static readonly DateTimeOffset Now = new(2026, 6, 1, 12, 0, 0, TimeSpan.Zero);
@@ -74,17 +74,17 @@ public class ChargeStateTests
         Assert.Equal((0UL, 0UL), (state.UnsettledMicro, state.OwedMicro));
         Assert.Empty(state.Due(Options, Now + TimeSpan.FromDays(1)));
 
-        // It may be said again, and a late word that it was served changes nothing.
+        // Reporting the failure again is idempotent, and a late Served command changes nothing.
         Assert.Equal(new ChargeDecision(null, ended.Reply), state.Decide(Failed(1), Now));
         Assert.Null(state.Decide(new ChargeCommands.Served(Payer.Key, Id(1), 200, "h")).Event);
 
-        // The same credential gets the same answer; another one pays anew.
+        // The same credential gets the same reply. A new credential makes a new payment.
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false) { WasGivenBack = true }, state.Decide(Accept(1, "a", "k"), Options, Now).Reply);
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false) { WasGivenBack = true }, state.Decide(Accept(1, "a"), Options, Now).Reply);
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(2), false, false), state.Decide(Accept(2, "a", "k"), Options, Now).Reply);
     }
 
-    /// <summary>The seller waits for this actor's word for a while only, and then says that nothing is charged.</summary>
+    /// <summary>The seller waits only a limited time for this actor's reply, and then reports to the payer that nothing was charged.</summary>
     [Fact]
     public void A_call_that_was_charged_although_its_payer_was_told_otherwise_is_given_back_until_its_chain_has_the_payment()
     {
@@ -110,7 +110,7 @@ public class ChargeStateTests
         var full = new ChargeState(Payer.Key) { Payments = many.ToImmutableDictionary(StringComparer.Ordinal) };
         Assert.Equal(ErrorCodes.RateLimited, ((Refusal)full.Decide(Accept(2, "a"), Options, Now).Reply).Code);
 
-        // The new one ends later than they did.
+        // The new authorization expires after the existing ones.
         var late = Accept(2, "a");
         late = late with { Authorization = late.Authorization with { ValidBefore = (ulong)over.AddDays(1).ToUnixTimeSeconds() } };
         Assert.Single(full.Apply(full.Decide(late, Options, over).Event!).Payments);
@@ -127,11 +127,11 @@ public class ChargeStateTests
             state = Served(state, nonce);
         }
 
-        // 25 are paid for, the charged one among them, and 20 given back.
+        // 25 calls are paid, including the failed call that was charged, and 20 are refunded.
         Assert.Equal(5, FailUntilCharged(Now.AddHours(23)));
         Assert.Equal(1 + ChannelLimits.RefundsPerWindow, FailUntilCharged(Now.AddHours(25)));
 
-        // Who was told that nothing is charged is not charged.
+        // A payer that was notified that nothing was charged is always refunded.
         Buy();
         Assert.True(((ChargeEnded)state.Decide(Failed(nonce) with { PayerWasNotified = true }, Now.AddHours(25)).Reply).IsGivenBack);
 
@@ -176,7 +176,7 @@ public class ChargeStateTests
         Assert.Empty(state.DueAfter([sale], Options, Now));
         Assert.Equal(Id(2), Assert.Single(state.DueAfter([sale], Options, later)).Authorization.PaymentId);
 
-        // The end of one settlement makes room for the next.
+        // A completed settlement frees capacity for the next one.
         Assert.Equal(2, state.DueAfter([sale, new ChargeEvents.Settled(Id(9), "0x1", "0")], Options, later).Count);
     }
 
@@ -338,7 +338,7 @@ public class ChargeStateTests
                     break;
             }
 
-            // A crash: what was journalled comes back from a snapshot as it was.
+            // Simulate a crash by restoring the journaled state from a snapshot.
             if (step % 5 == 0)
             {
                 var bytes = ChargeJournal.Format.ToBytes(new ChargeSnapshot(state));

@@ -9,7 +9,9 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Charge;
 
-/// <summary>Challenges are told apart, and only a credential that answers the very one, in time, by its payer, holds.</summary>
+/// <summary>
+/// Tests that challenges are unique, and that a credential is valid only if it matches its challenge, arrives in time and is signed by its payer.
+/// </summary>
 public class ChargeVerifierTests
 {
     private static readonly byte[] PayTo = [.. Enumerable.Repeat((byte)0xbb, 20)];

@@ -7,21 +7,21 @@ using Hyperspace.Contracts.Chain;
 
 namespace Hyperspace.Tests.Micropayments.Charge;
 
-/// <summary>A chain that says what a test tells it to say; what really settles is tested on anvil.</summary>
+/// <summary>A chain whose responses the test controls. Real settlement is tested against anvil.</summary>
 internal sealed class FakeChain(ChainOptions options) : IChains, IChainReader
 {
-    /// <summary>Intents that were submitted, each once.</summary>
+    /// <summary>The submitted intents, by intent ID.</summary>
     public ConcurrentDictionary<string, ChainCommands.Submit> Submitted { get; } = new();
 
-    /// <summary>What becomes of them.</summary>
+    /// <summary>The status to report for every submitted intent.</summary>
     public ChainIntentStatus Outcome { get; set; } = ChainIntentStatus.Confirmed;
 
-    /// <summary>What every address holds.</summary>
+    /// <summary>The token balance of every address.</summary>
     public BigInteger Balance { get; set; } = 1_000_000_000;
 
     public bool IsDown { get; set; }
 
-    /// <summary>The channel that the escrow holds, whatever its id; null: none.</summary>
+    /// <summary>The escrow channel to return for any channel ID, or null if the escrow has no channel.</summary>
     public EscrowChannel? Channel { get; set; }
 
     public IReadOnlyList<ChainOptions> All => [options];
@@ -39,7 +39,7 @@ internal sealed class FakeChain(ChainOptions options) : IChains, IChainReader
     public Task<EscrowChannel?> ChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
         IsDown ? throw new IOException("down") : Task.FromResult(Channel);
 
-    /// <summary>The actor that is asked to settle.</summary>
+    /// <summary>The props of the actor that handles settlement requests.</summary>
     public Props Props => Akka.Actor.Props.Create(() => new Settler(this));
 
     private sealed class Settler : ReceiveActor

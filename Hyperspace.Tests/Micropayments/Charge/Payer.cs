@@ -10,7 +10,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Micropayments.Charge;
 
-/// <summary>A client that pays as MPP and x402 clients do, and can be told to do it wrong.</summary>
+/// <summary>An MPP and x402 test client that can also create invalid payments.</summary>
 internal sealed class Payer(string label = "payer")
 {
     public static readonly ChainOptions Chain = ChainOf(808080, 0xaa);
@@ -37,7 +37,7 @@ internal sealed class Payer(string label = "payer")
         return new SignedTransfer(authorization, Wallet.SignDigest(authorization.Digest(domain)));
     }
 
-    /// <summary>Answers an MPP challenge; as mppx does since 0.13 when the nonce is framed.</summary>
+    /// <summary>Creates a credential for an MPP challenge. A framed nonce matches the behavior of mppx 0.13 and later.</summary>
     public string Mpp(
         string header,
         Func<TransferAuthorization, TransferAuthorization>? change = null,
@@ -72,7 +72,7 @@ internal sealed class Payer(string label = "payer")
         Func<X402Payment, X402Payment>? alter = null
     ) => X402(required.ToHeader(), now, change, alter);
 
-    /// <summary>Answers an x402 challenge.</summary>
+    /// <summary>Creates a payment for an x402 challenge.</summary>
     public string X402(
         string header,
         DateTimeOffset now,
@@ -95,7 +95,7 @@ internal sealed class Payer(string label = "payer")
         return (alter?.Invoke(payment) ?? payment).ToHeader();
     }
 
-    /// <summary>An authorization as charges take it; the signature is not looked at there.</summary>
+    /// <summary>Creates an authorization for the charge state, which does not verify signatures.</summary>
     public ChargeAuthorization Authorization(int nonce, ulong micro, DateTimeOffset now, ulong chainId = 808080, TimeSpan? validity = null) =>
         new(
             chainId,

@@ -5,7 +5,7 @@ using Hyperspace.Actors.Micropayments.X402;
 
 namespace Hyperspace.Tests.Micropayments.Charge;
 
-/// <summary>What travels in headers: MPP's challenges and credentials, x402's messages.</summary>
+/// <summary>Tests the HTTP header formats of MPP challenges, MPP credentials and x402 messages.</summary>
 public class WireTests
 {
     [Property]

@@ -19,7 +19,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Fetch;
 
-/// <summary>The real engine and sessions against a scripted server: what is paid, what is not, and what nobody can know.</summary>
+/// <summary>Tests paid, unpaid and uncertain fetches with the real engine and sessions against a scripted server.</summary>
 public sealed class FetchActorTests : IAsyncLifetime
 {
     private const string Session = "ses_fetch";
@@ -139,7 +139,7 @@ public sealed class FetchActorTests : IAsyncLifetime
         await BudgetIsAsync(spent: 0, reserved: 1000);
         Assert.Single(_server.Credentials.Distinct());
 
-        // The server had handed it in after all.
+        // The server did submit the authorization to the chain.
         _chain.Used.TryAdd(Hex.Of(NonceOf(_server.Requests.Last(r => r.Pays))), true);
         await LookAsync();
         await BudgetIsAsync(spent: 1000, reserved: 0);
@@ -154,7 +154,7 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.Equal((402, FetchPayment.Refused), (refused.Status, refused.Payment));
         await BudgetIsAsync(spent: 0, reserved: 1000);
 
-        // The no was clear, so the call may be paid by another authorization.
+        // The refusal was definite, so the call may be paid with a new authorization.
         _server.Answer = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
         Assert.Equal(2, _server.Credentials.Distinct().Count());
@@ -201,7 +201,7 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.Single(_server.Credentials.Distinct());
         await BudgetIsAsync(spent: 1000, reserved: 0);
 
-        // It was paid and answered: neither is done again, not even by another process.
+        // The call was paid and served. Neither is repeated, even after a restart.
         await _engine.RestartAsync();
         _server.Answer = _ => Challenge();
         Assert.Equal(ErrorCodes.AlreadyServed, (await RefusedAsync("a")).Code);
@@ -367,7 +367,7 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.Equal((spent, reserved), (budget.Spent.MicroUnits, budget.Reserved.MicroUnits));
     }
 
-    // The session asks by itself after a restart, some time after it was woken.
+    // After a restart, the session resolves its reservations automatically, some time after it is activated.
     private Task EventuallyAsync(ulong spent, ulong reserved) =>
         Eventually.SeenAsync(SessionAsync, session => (session.Budget.Spent.MicroUnits, session.Budget.Reserved.MicroUnits) == (spent, reserved));
 

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Micropayments.Fetch;
 
 namespace Hyperspace.Tests.Micropayments.Fetch;
 
-/// <summary>The bytes of the journal of paid fetches, frozen: a journal that was written once must be readable for ever.</summary>
+/// <summary>Freezes the serialized format of the paid fetch journal, because existing journals must always stay readable.</summary>
 public class FetchJournalTests
 {
     private static readonly FetchEvents.Authorized Signed = FetchStateTests.Signed("k", 1, 7, DateTimeOffset.FromUnixTimeSeconds(1_800_000_000));

@@ -10,8 +10,8 @@ public class FetchStateTests
     private static readonly DateTimeOffset Start = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
 
     /// <summary>
-    /// Random histories of calls, answers, looks at the chain, time and restarts: at most one authorization of a call is
-    /// unclear, no nonce is signed twice, outcomes never change back, and the counts agree with the list.
+    /// Runs random histories of calls, responses, chain checks, clock advances and restarts. At most one authorization per call is uncertain, no nonce is
+    /// signed twice, final outcomes never change, and the counts match the list.
     /// </summary>
     [Property(MaxTest = 500)]
     public void No_second_authorization_is_signed_while_one_is_unclear(byte[] moves)
@@ -28,7 +28,7 @@ public class FetchStateTests
                 {
                     FetchDecision.Ask ask => Signed(key, ask.Number, (byte)(move >> 3), now),
                     FetchDecision.SendAgain { Authorization: var again } when again != last || again.Outcome is FetchOutcome.Refused or FetchOutcome.Unused =>
-                        throw new InvalidOperationException("What was refused is not sent again."),
+                        throw new InvalidOperationException("A refused authorization must not be resent."),
                     _ => null,
                 },
                 2 when last is not null => new FetchEvents.Refused(key, last.Signed.Number),

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Micropayments.Fetch;
 
-/// <summary>What a 402 answer may ask for, and what nothing is signed for.</summary>
+/// <summary>Tests which offers in a 402 response are accepted and which are rejected without signing.</summary>
 public class OffersTests
 {
     private const string Payee = "0x1111111111111111111111111111111111111111";
@@ -106,7 +106,7 @@ public class OffersTests
         Assert.Contains("HYPERSPACE_STRIPE_KEY", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("HYPERSPACE_STRIPE_PAYMENT_METHOD", refusal.Message, StringComparison.Ordinal);
         Assert.Contains(
-            "takes 'tempo/charge'; this peer pays by evm/charge, stripe/charge, or x402's exact.",
+            "accepts 'tempo/charge', but this peer supports only evm/charge, stripe/charge and x402 exact.",
             Choose(["Payment id=\"i\", realm=\"r\", method=\"tempo\", intent=\"charge\", request=\"e30\""]).Refusal!.Message,
             StringComparison.Ordinal
         );
@@ -120,15 +120,15 @@ public class OffersTests
         Assert.Equal("mpp", Choose([Card(), Mpp()], hasStripe: true).Offer!.Wire);
         Assert.Equal("x402", Choose([Card()], X402(), hasStripe: true).Offer!.Wire);
 
-        // A token ends with the offer, and after an hour at most.
+        // A Stripe token expires with the offer, or after one hour at most.
         Assert.Equal((ulong)Now.AddHours(1).ToUnixTimeSeconds(), Choose([Card(expires: Now.AddDays(1))], hasStripe: true).Offer!.ValidBefore);
     }
 
     [Theory]
-    [InlineData("51", "usd", "card", "0.51 USDC is asked for")]
-    [InlineData("0", "usd", "card", "not an amount")]
-    [InlineData("0.5", "usd", "card", "not an amount")]
-    [InlineData("9007199254740991", "usd", "card", "more than can be paid")]
+    [InlineData("51", "usd", "card", "The price is 0.51 USDC, which exceeds the maximum")]
+    [InlineData("0", "usd", "card", "not a valid amount")]
+    [InlineData("0.5", "usd", "card", "not a valid amount")]
+    [InlineData("9007199254740991", "usd", "card", "cents exceeds the maximum amount")]
     [InlineData("50", "eur", "card", "'EUR'")]
     [InlineData("50", "usd", "us_bank_account", "not by card")]
     public void A_card_is_charged_in_dollars_up_to_the_price(string amount, string currency, string type, string why)

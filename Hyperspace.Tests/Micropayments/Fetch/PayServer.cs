@@ -8,24 +8,24 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Tests.Micropayments.Fetch;
 
-/// <summary>A request as it came.</summary>
+/// <summary>An HTTP request as the server received it.</summary>
 internal sealed record Received(string Line, IReadOnlyDictionary<string, string> Headers, string Body)
 {
-    /// <summary>The MPP credential that it carries; null: none.</summary>
+    /// <summary>The request's MPP credential, or null if it has none.</summary>
     public string? Mpp =>
         Headers.GetValueOrDefault("authorization") is { } value && value.StartsWith("Payment ", StringComparison.Ordinal) ? value["Payment ".Length..] : null;
 
-    /// <summary>The x402 payment that it carries; null: none.</summary>
+    /// <summary>The request's x402 payment, or null if it has none.</summary>
     public string? X402 => Headers.GetValueOrDefault("payment-signature");
 
-    /// <summary>Whether it pays.</summary>
+    /// <summary>Whether the request carries a payment.</summary>
     public bool Pays => Mpp is not null || X402 is not null;
 
     /// <summary>The credential's JSON.</summary>
     public JsonNode Credential => JsonNode.Parse(Mpp is { } mpp ? Base64Url.DecodeFromChars(mpp) : Convert.FromBase64String(X402!))!;
 }
 
-/// <summary>A raw HTTP server on loopback that a test scripts to the byte, also to cut the connection.</summary>
+/// <summary>A raw HTTP server on loopback. A test scripts the exact bytes of each response, or drops the connection.</summary>
 internal sealed class PayServer : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -38,13 +38,13 @@ internal sealed class PayServer : IAsyncDisposable
         _accepting = AcceptAsync();
     }
 
-    /// <summary>Answers a request; null cuts the connection.</summary>
+    /// <summary>The function that returns the response to a request, or null to drop the connection.</summary>
     public Func<Received, string?> Answer { get; set; } = _ => Ok("free");
 
-    /// <summary>Everything that came.</summary>
+    /// <summary>All requests received.</summary>
     public ConcurrentQueue<Received> Requests { get; } = new();
 
-    /// <summary>The credentials that came, in order.</summary>
+    /// <summary>The credentials received, in order.</summary>
     public IReadOnlyList<string> Credentials => [.. Requests.Where(r => r.Pays).Select(r => r.Mpp ?? r.X402!)];
 
     public string Url => $"http://127.0.0.1:{((IPEndPoint)_listener.LocalEndpoint).Port}/thing";
@@ -54,7 +54,7 @@ internal sealed class PayServer : IAsyncDisposable
     public static string Response(string status, string body, params string[] headers) =>
         $"HTTP/1.1 {status}\r\n{string.Concat(headers.Select(h => h + "\r\n"))}Content-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n{body}";
 
-    /// <summary>402 with an MPP challenge.</summary>
+    /// <summary>Creates a 402 response with an MPP challenge.</summary>
     public static string Challenge(
         string id,
         string currency,
@@ -87,7 +87,7 @@ internal sealed class PayServer : IAsyncDisposable
             + $"expires=\"{expires.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fffZ}\"{extra}";
     }
 
-    /// <summary>As mppx 0.17.4 asks by its method stripe.</summary>
+    /// <summary>Creates a challenge header in the format that mppx 0.17.4 uses for its <c>stripe</c> method.</summary>
     public static string StripeHeader(string id, DateTimeOffset expires, string amount = "50", string currency = "usd", string type = "card")
     {
         var request = Base64Url.EncodeToString(
@@ -190,7 +190,7 @@ internal sealed class PayServer : IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                // The client went, or the test is over.
+                // The client disconnected, or the test has ended.
             }
         }
     }

@@ -17,7 +17,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Fetch;
 
-/// <summary>The real engine and sessions against a server that charges cards and an answering machine in Stripe's place.</summary>
+/// <summary>Tests card payments with the real engine and sessions against a server that charges cards and a stub of the Stripe API.</summary>
 public sealed class StripePaymentTests : IAsyncLifetime
 {
     private const string Key = "sk_live_tellnobody";
@@ -171,7 +171,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     private string Challenge() =>
         PayServer.Response("402 Payment Required", "{}", PayServer.StripeHeader($"c{Interlocked.Increment(ref _challenges)}", _time.GetUtcNow().AddMinutes(5)));
 
-    // Tokens have the reason why they are over; an empty one is none.
+    // Each token maps to its deactivation reason. An empty string means that the token is active.
     private string Stripe(Received request)
     {
         var path = request.Line.Split(' ')[1].Split('/');

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Tests.Micropayments.Fetch;
 
-/// <summary>What a session can be asked to settle.</summary>
+/// <summary>Tests the tracking of unpaid requests that a session can later settle.</summary>
 public class UnpaidFetchesTests
 {
     private static readonly Refusal TooDear = new(ErrorCodes.PaymentRequired, "");
@@ -20,7 +20,7 @@ public class UnpaidFetchesTests
         _unpaid.Note(Fetch("t", "c"), true, TooDear);
         Assert.Equal(("b", "c"), (Found("s"), Found("t")));
 
-        // What another request came to says nothing of this one, and neither does an answer that was lost.
+        // Neither the outcome of another request nor a lost response affects this request.
         _unpaid.Note(Fetch("s", "d"), false, Answer(FetchPayment.None));
         _unpaid.Note(Fetch("s", "b"), false, new Refusal(ErrorCodes.PaymentPending, ""));
         Assert.Equal("b", Found("s"));

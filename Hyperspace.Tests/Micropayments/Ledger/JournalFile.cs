@@ -7,7 +7,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;
 
-/// <summary>A payments journal in a directory of its own, as the plugin lays it out, without the plugin.</summary>
+/// <summary>A payments journal in a temporary directory, written with the persistence plugin's schema but without the plugin.</summary>
 internal sealed class JournalFile : IDisposable
 {
     private readonly SqliteConnection _connection;
@@ -33,7 +33,7 @@ internal sealed class JournalFile : IDisposable
 
     public PeerOptions Options => new() { DataDirectory = Directory };
 
-    /// <summary>What the next events are written at.</summary>
+    /// <summary>The timestamp for subsequently added events.</summary>
     public DateTimeOffset Now { get; set; } = new(2026, 1, 2, 3, 0, 0, TimeSpan.Zero);
 
     public void Add(IEnumerable<(string PersistenceId, object Event)> events)
@@ -83,7 +83,7 @@ internal sealed class JournalFile : IDisposable
         command.ExecuteNonQuery();
     }
 
-    /// <summary>All rows of every table of a ledger's file, as text.</summary>
+    /// <summary>Returns all rows of every table in a ledger file, as text.</summary>
     public static string Dump(string path)
     {
         using var file = LedgerFile.OpenToRead(path);

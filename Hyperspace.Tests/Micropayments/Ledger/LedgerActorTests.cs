@@ -19,7 +19,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;
 
-/// <summary>The ledger on the real engine and journal, fed by real channels.</summary>
+/// <summary>Tests the ledger on the real engine and journal, with events from real channels.</summary>
 public sealed class LedgerActorTests : IAsyncLifetime
 {
     private readonly LoopbackNetwork _network = new();
@@ -115,7 +115,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
         await UntilAsync(s => s.Own.Count == 1 && s.Own[0].Published);
         Assert.Equal([Topics.SettlementsOf(first.Round), Topics.Settlements], _published.Select(p => p.Topic));
 
-        // Its money came after the first round of the period, so it is in the next one, which the clock closes.
+        // The second payment arrived after this period's round was closed, so it belongs to the next round, which the timer closes.
         _time.Advance(_engine.Options.SettlementPeriod * 2);
         var settlements = await UntilAsync(s => s.Own.Count == 2 && s.Own[0].Published);
         Assert.Equal(("10", "20"), (settlements.Own[0].Lines.Single().Net.Units, settlements.Own[0].Lines.Single().Position.Units));
@@ -172,7 +172,10 @@ public sealed class LedgerActorTests : IAsyncLifetime
         }
     }
 
-    /// <summary>About an hour, in the middle of which it is now: the journal has a clock of its own, and no boundary may come between the two.</summary>
+    /// <summary>
+    /// Returns a period of about an hour that puts the current time near its middle. The journal uses its own clock, and no period boundary may fall between
+    /// the two clocks.
+    /// </summary>
     private static TimeSpan PeriodAround(DateTimeOffset now) =>
         TimeSpan.FromSeconds(
             Enumerable.Range(3600, 3600).First(seconds => now.ToUnixTimeSeconds() % seconds is var at && at > seconds / 4 && at < seconds / 2)
@@ -207,7 +210,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
         Eventually.SeenAsync(
             () =>
             {
-                // Its clock stands still unless it is moved, and its ticks with it.
+                // The ledger's timers fire only when the fake clock advances.
                 _time.Advance(TimeSpan.FromMilliseconds(50));
                 return AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null));
             },

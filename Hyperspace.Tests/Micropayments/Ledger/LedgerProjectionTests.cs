@@ -34,7 +34,7 @@ public class LedgerProjectionTests
             using var reader = JournalReader.Payments(journal.Directory);
             using (ledger.Connection.BeginTransaction())
             {
-                // A crash in the middle of a page: nothing of it is committed.
+                // Simulate a crash in the middle of a page. No part of the page is committed.
                 var page = new LedgerPage(ledger);
                 page.Skip("lost");
                 page.Flush();
@@ -143,7 +143,7 @@ public class LedgerProjectionTests
 
         var audit = new LedgerAuditor(journal.Options).Run(null, Statements(ledger), default);
         Assert.False(audit.Ok);
-        Assert.Contains(audit.Differences, d => d.Contains("lacks event 3", StringComparison.Ordinal));
+        Assert.Contains(audit.Differences, d => d.Contains("is missing event 3", StringComparison.Ordinal));
         Assert.Equal(3, audit.Skipped.Count);
     }
 
@@ -164,15 +164,15 @@ public class LedgerProjectionTests
         Reopen(null);
         Reopen(null);
         File.WriteAllBytes(path, [.. Enumerable.Repeat((byte)7, 9000)]);
-        Reopen("it is damaged");
+        Reopen("it is corrupt");
         using (var file = LedgerFile.Open(path, out _))
         {
             file.Execute("PRAGMA user_version = 99");
         }
 
-        Reopen("it is of another version");
+        Reopen("it has a different schema version");
         journal.Run("UPDATE journal SET ordering = ordering + 100");
-        Reopen("it has read another journal");
+        Reopen("it was built from a different journal");
     }
 
     [Fact]
@@ -213,13 +213,13 @@ public class LedgerProjectionTests
                 (
                     "UPDATE balances SET credits = '41' WHERE account = 'income'",
                     "UPDATE balances SET credits = '40' WHERE account = 'income'",
-                    "balances: the ledger has (income, USDC, 0, 41)"
+                    "balances: the ledger has row (income, USDC, 0, 41)"
                 ),
-                ("INSERT INTO skipped VALUES ('x', 1)", "DELETE FROM skipped", "skipped: the ledger has (x, 1), which does not follow"),
+                ("INSERT INTO skipped VALUES ('x', 1)", "DELETE FROM skipped", "skipped: the ledger has row (x, 1), which the journal does not produce"),
                 (
                     "UPDATE entries SET memo = 'm' WHERE number = 3 * 65536",
                     "UPDATE entries SET memo = 'r1' WHERE number = 3 * 65536",
-                    "entries: the ledger has (196608"
+                    "entries: the ledger has row (196608"
                 ),
                 ("INSERT INTO positions VALUES ('q', 'USDC', 3)", "DELETE FROM positions", "positions"),
             }
@@ -235,7 +235,7 @@ public class LedgerProjectionTests
 
         var other = new ChannelStatements(ledger.Queries.Channels(), new ChannelTotals([], []));
         Assert.Contains(
-            "and the channel itself nothing",
+            "but the channel reports nothing",
             Assert.Single(new LedgerAuditor(journal.Options).Run(null, other, default).Differences),
             StringComparison.Ordinal
         );
@@ -261,7 +261,7 @@ public class LedgerProjectionTests
         while (projection.Step(pageSize) > 0) { }
     }
 
-    /// <summary>A channel that was opened to this peer, and so many payments of 10 over it.</summary>
+    /// <summary>Returns the events of a channel opened to this peer, with the given number of payments of 10 each.</summary>
     internal static IEnumerable<(string PersistenceId, object Event)> Payments(int count)
     {
         var id = "payee-channel-" + ChannelPair.ChannelId;

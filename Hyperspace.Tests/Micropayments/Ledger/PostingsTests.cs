@@ -17,7 +17,7 @@ using Hyperspace.Tests.Micropayments.Fetch;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;
 
-/// <summary>The books of two peers that pay each other, whatever happens between them.</summary>
+/// <summary>Tests the ledger postings of two peers that pay each other, for any sequence of events.</summary>
 public class PostingsTests
 {
     [Property(MaxTest = 200, EndSize = 100)]
@@ -109,11 +109,12 @@ public class PostingsTests
         Posted(peer, (200, 0, -400), 200);
         Posted(With(peer, new PayeeChannelEvents.Closed(400, 600)), (0, 0, -400), 400);
 
-        // The payer got out before the last voucher was brought to the escrow; or all that was accepted was brought there, and not all of it was used.
+        // First case: the payer withdrew before the last voucher was submitted to the escrow. Second case: the full accepted amount was submitted, although not
+        // all of it was spent.
         Posted(With(peer, new PayeeChannelEvents.EscrowObserved(1_000, 200, 5), new PayeeChannelEvents.Closed(200, 800)), (0, 0, -200), 200);
         Posted(With(peer, new PayeeChannelEvents.Closed(450, 550)), (0, 0, -450), 450);
 
-        // A reorganisation took the settlement back.
+        // A chain reorganization reverted the settlement.
         Posted(With(peer, new PayeeChannelEvents.EscrowObserved(1_000, 0, 0)), (400, 0, -400), 0);
 
         void Posted(TwoPeers.Peer payee, (int, int, int) standing, int inWallet)
@@ -373,7 +374,7 @@ public class PostingsTests
             (int)books.Balance(Account.Income)
         );
 
-    /// <summary>All events in order; each must have a posting, and the lines so far must sum to zero.</summary>
+    /// <summary>Posts all events in order. Asserts that each event has a posting and that the lines sum to zero after each event.</summary>
     private static Books Fold(TwoPeers.Peer peer)
     {
         var books = new Books();

@@ -10,7 +10,7 @@ using Hyperspace.Tests.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;
 
-/// <summary>What may happen between two peers that pay each other.</summary>
+/// <summary>A step in a simulated history of two peers that pay each other.</summary>
 public enum Move
 {
     Pay,
@@ -29,7 +29,9 @@ public enum Move
     CloseReplaced,
 }
 
-/// <summary>Two peers that pay each other over channels made of the real states, each with the journal that its actors would have written.</summary>
+/// <summary>
+/// Simulates two peers that pay each other using the production channel states. Each peer has the journal that its actors would have written.
+/// </summary>
 internal sealed class TwoPeers
 {
     private readonly Lane _there;
@@ -103,7 +105,7 @@ internal sealed class TwoPeers
         }
     }
 
-    /// <summary>What is on its way arrives, and the payee says what became of what is open.</summary>
+    /// <summary>Resolves all in-flight payments with the payee and delivers pending responses and refunds.</summary>
     public void DeliverAll()
     {
         foreach (var lane in (Lane[])[_there, _back])
@@ -113,7 +115,7 @@ internal sealed class TwoPeers
         }
     }
 
-    /// <summary>A peer and its journal.</summary>
+    /// <summary>A simulated peer and its journal.</summary>
     internal sealed class Peer(PeerIdentity identity)
     {
         public PeerIdentity Identity { get; } = identity;
@@ -182,7 +184,7 @@ internal sealed class TwoPeers
             }
         }
 
-        /// <summary>The tool of the last call that was paid fails.</summary>
+        /// <summary>Fails and refunds the most recently paid call.</summary>
         public void Fail()
         {
             if (_running is [.., var failed])
@@ -239,7 +241,7 @@ internal sealed class TwoPeers
             _answers.Clear();
         }
 
-        /// <summary>What became of everything in flight; what is not paid then never will be.</summary>
+        /// <summary>Queries the payee for the outcome of every in-flight payment. The payee voids any payment that it has not received.</summary>
         public void AskPayee()
         {
             foreach (var requestId in Payer.InFlight.Keys.Order(StringComparer.Ordinal).ToList())
@@ -261,7 +263,7 @@ internal sealed class TwoPeers
             salt[0] = _salt++;
             Happened(PayerChannelState.Propose(Request(1), _payer.Identity.Wallet.Address.Span, salt, 500));
 
-            // Every third payee will not have it.
+            // The payee refuses every third channel.
             if (_salt % 3 == 0)
             {
                 Happened(new PayerChannelEvents.Withdrawn());

@@ -10,12 +10,12 @@ using Hyperspace.Tests.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Micropayments.Metering;
 
-/// <summary>What the payee's channel decides about streams.</summary>
+/// <summary>Tests how the payee's channel state meters streams.</summary>
 public class MeteringTests
 {
     private static readonly PayerId PayerId = ChannelPair.PayerId;
 
-    // Signatures are not what these are about.
+    // These tests do not cover signatures, so verification is disabled.
     private static readonly PayeeChannelState Open = (ChannelPair.OpenPayee with { Checks = (_, _) => _ => true }) with { Terms = ChannelPair.Terms };
 
     [Fact]
@@ -49,7 +49,7 @@ public class MeteringTests
         Assert.Equal(100UL, ((PayeeChannelView)state.Decide(ask).Reply).RequestCost.MicroUnits);
         state = Do(state, ask);
 
-        // A question that is repeated takes no further line of the journal.
+        // A repeated query writes no additional journal event.
         Assert.Null(state.Decide(ask).Event);
         Assert.Equal(100UL, ((PayeeChannelView)state.Decide(ask).Reply).RequestCost.MicroUnits);
         foreach (var read in (PayeeChannelState[])[state, Reread(state)])
@@ -81,7 +81,7 @@ public class MeteringTests
         Assert.Equal(RecentRequests<PayeeRequest>.Capacity, state.Requests.OldestFirst.Count());
         Assert.Equal(4UL, ((PayeeChannelView)state.Decide(new PayeeChannelCommands.Resolve(ChannelPair.ChannelId, PayerId, "s")).Reply).RequestCost.MicroUnits);
 
-        // It is forgotten in the end.
+        // An idle stream is eventually evicted.
         for (var i = 0; i < RecentRequests<PayeeRequest>.Capacity; i++)
         {
             state = state.Apply(new PayeeChannelEvents.Spent($"last-{i}", 1));
@@ -147,7 +147,7 @@ public class MeteringTests
             }
         );
 
-    /// <summary>As it comes out of a snapshot.</summary>
+    /// <summary>Returns the state after a round trip through a snapshot.</summary>
     private static PayeeChannelState Reread(PayeeChannelState state)
     {
         var bytes = ChannelJournal.Format.ToBytes(new PayeeChannelSnapshot(state));
@@ -163,7 +163,7 @@ public class MeteringTests
                         PayeeChannelCommands.Take take => state.Decide(take),
                         MeteringCommands.Meter meter => state.Decide(meter),
                         PayeeChannelCommands.Resolve resolve => state.Decide(resolve),
-                        _ => throw new ArgumentException("no such command", nameof(command)),
+                        _ => throw new ArgumentException("Unsupported command.", nameof(command)),
                     }
                 )
             ).Event!

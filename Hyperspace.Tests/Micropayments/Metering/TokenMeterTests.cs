@@ -10,7 +10,7 @@ using Hyperspace.Tests.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Micropayments.Metering;
 
-/// <summary>Tokens leave when they are paid for, whatever the order in which tokens and vouchers come.</summary>
+/// <summary>Tests that tokens are released only after they are paid for, regardless of the order in which tokens and vouchers arrive.</summary>
 public sealed class TokenMeterTests : PatientTestKit
 {
     private static readonly PayerId PayerId = ChannelPair.PayerId;
@@ -154,7 +154,7 @@ public sealed class TokenMeterTests : PatientTestKit
         return queue.Reader;
     }
 
-    /// <summary>The payee's decisions without a journal.</summary>
+    /// <summary>A payee channel actor that runs the real state machine without persistence.</summary>
     private sealed class Payee : ReceiveActor, IWithTimers
     {
         private PayeeChannelState _state = (ChannelPair.OpenPayee with { Checks = (_, _) => _ => true }) with { Terms = ChannelPair.Terms };

@@ -9,7 +9,7 @@ using Hyperspace.Tests.Micropayments.Charge;
 
 namespace Hyperspace.Tests.Micropayments.Sessions;
 
-/// <summary>Sessions over HTTP: which challenges are offered, and which credentials are read as what.</summary>
+/// <summary>Tests the challenges offered for payment sessions over HTTP, and the parsing of their credentials.</summary>
 public class SessionVerifierTests
 {
     private const string ChannelId = "0x1111111111111111111111111111111111111111111111111111111111111111";

@@ -17,7 +17,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Micropayments.Watch;
 
-/// <summary>A payee that sleeps loses nothing: what was accepted is claimed at a threshold, and when the payer asks to close.</summary>
+/// <summary>
+/// Tests that accepted vouchers are settled at a threshold and when the payer requests a close, so that a payee loses nothing by going offline.
+/// </summary>
 public sealed class ChannelWatchTests
 {
     private const ulong ChainId = 808080;
@@ -108,7 +110,7 @@ public sealed class ChannelWatchTests
         Assert.Equal(400, await on.Channel.TokensOfPayee());
     }
 
-    /// <summary>A peer with one channel in the escrow that pays it.</summary>
+    /// <summary>A peer that is the payee of one escrow channel.</summary>
     internal sealed record Payee(EngineFixture Engine, EscrowChannelFixture Channel, Secp256k1Wallet Wallet) : IAsyncDisposable
     {
         private ChannelId Id => ChannelIds.ToId(Channel.Id);
@@ -154,7 +156,7 @@ public sealed class ChannelWatchTests
 
         public async Task<PayeeChannelView> ViewAsync() => (PayeeChannelView)await AskAsync(new PayeeChannelCommands.Get(Id, null));
 
-        /// <summary>The watch has looked a few times.</summary>
+        /// <summary>Waits for a few poll intervals of the channel watcher.</summary>
         public async Task LookedAsync()
         {
             var watch = Engine.Get<ActorKeys.ChannelWatch>();

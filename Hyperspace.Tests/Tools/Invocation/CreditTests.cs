@@ -4,7 +4,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>Two whole peers that give each other a credit of 0.01 and sell each other a tool for 0.004.</summary>
+/// <summary>Tests two full peers that extend each other a credit of 0.01 and sell each other a tool for 0.004.</summary>
 public sealed class CreditTests : IAsyncLifetime
 {
     private const decimal Limit = 0.01m;
@@ -56,7 +56,7 @@ public sealed class CreditTests : IAsyncLifetime
             }
         }
 
-        // All is netted: both have the whole credit again, and may use it to its end.
+        // The debts cancel out, so both peers have their full credit again and can use all of it.
         Assert.Equal((0m, Limit), await CreditAsync(_b, _a));
         Assert.Null(await BuyAsync(_a, _b));
         Assert.Null(await BuyAsync(_a, _b));
@@ -94,26 +94,26 @@ public sealed class CreditTests : IAsyncLifetime
         Assert.StartsWith("PAYMENT_OVER_DEPOSIT: ", await BuyAsync(_a, _b), StringComparison.Ordinal);
         Assert.Equal((3 * Price, 0m), await CreditAsync(_b, _a));
 
-        // Both ledgers have the same, and are whole.
+        // Both ledgers agree, and the audit passes.
         Assert.Equal(3 * Price, await OwesAsync(_b, _a));
         Assert.Equal(-3 * Price, await OwesAsync(_a, _b));
         Assert.True((await CallAsync(_b, "ledger.audit", []))["ok"]!.GetValue<bool>());
     }
 
-    /// <summary>What the other one owes, by a peer's ledger.</summary>
+    /// <summary>Returns the amount that the other peer owes, according to a peer's ledger.</summary>
     private static async Task<decimal> OwesAsync(PeerProcessFixture peer, PeerProcessFixture other) =>
         Assert.Single((await CallAsync(peer, "ledger.balances", new JsonObject { ["prefix"] = "peer:" + other.PeerId }))["balances"]!.AsArray())![
             "balance"
         ]!.GetValue<decimal>();
 
-    /// <summary>What a buyer owes and what is left of its credit, by the seller's books.</summary>
+    /// <summary>Returns a buyer's used and remaining credit, according to the seller's ledger.</summary>
     private static async Task<(decimal Used, decimal Left)> CreditAsync(PeerProcessFixture seller, PeerProcessFixture buyer)
     {
         var credit = (await CallAsync(seller, "ledger.credit", new JsonObject { ["peer"] = buyer.PeerId }))[0]!;
         return (credit["used"]!.GetValue<decimal>(), credit["left"]!.GetValue<decimal>());
     }
 
-    /// <summary>Null, or why not.</summary>
+    /// <summary>Buys one call and returns the error, or null if the call succeeded.</summary>
     private static async Task<string?> BuyAsync(PeerProcessFixture buyer, PeerProcessFixture seller)
     {
         var session = (await CallAsync(buyer, "state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["id"]!.GetValue<string>();

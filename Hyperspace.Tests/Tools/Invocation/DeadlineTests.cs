@@ -4,7 +4,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>A tool that is slower than its caller waits, between two whole peers over real loopback.</summary>
+/// <summary>Tests a tool that runs past its caller's deadline, with two full peers connected over loopback.</summary>
 public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IClassFixture<PaidPeerFixture>, IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
@@ -17,7 +17,7 @@ public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IC
         var call = InvokeAsync(session, CountingTool.ShortDeadlineMs);
         await gate.Reached;
 
-        // While the tool runs, the next call is paid: the channel does not wait for slow tools.
+        // The next call is paid while the tool is still running, because the channel does not wait for slow tools.
         var next = InvokeAsync(session, CountingTool.ShortDeadlineMs);
         await Eventually.TrueAsync(async () => (await BooksAsync(payee.Peer, "payee")).Accepted == 0.002m);
         foreach (var result in await Task.WhenAll(call, next))
@@ -31,7 +31,7 @@ public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IC
         Assert.Equal((0.002m, false), await BooksAsync(payer, "payer"));
         Assert.Equal(0.002m, (await BooksAsync(payee.Peer, "payee")).Accepted);
 
-        // What was paid for runs to its end.
+        // Paid calls run to completion.
         gate.Open();
         await Eventually.TrueAsync(() => payee.Tool.Served == served + 2);
     }

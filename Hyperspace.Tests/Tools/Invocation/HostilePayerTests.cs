@@ -9,7 +9,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>What payers try on a provider, over real streams. Whatever it is, the provider's books and its tool tell whether it worked.</summary>
+/// <summary>
+/// Tests attacks by payers on a provider over real streams. The provider's channel totals and its tool's call count show whether an attack succeeded.
+/// </summary>
 public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFixture>
 {
     private const ulong Deposit = 2_000_000;
@@ -66,7 +68,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
         Assert.Equal((0UL, 0UL), await payee.BooksAsync(payer));
         Assert.Equal(served, payee.Tool.Served);
 
-        // The channel is as good as before.
+        // The channel is still usable.
         Assert.Equal("served", await ServedAsync(payer, Request("good", payer.Sign(terms, 1_000))));
     }
 
@@ -75,8 +77,8 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
         ["the same call"] = (r => r, null),
         ["another request id"] = (r => With(r, x => x.RequestId = "other"), ErrorCodes.PaymentStaleVoucher),
         ["other parameters"] = (r => With(r, x => x.Params = """{"n":2}"""), ErrorCodes.Conflict),
-        ["a dearer tool"] = (r => With(r, x => x.Tool = "dear"), ErrorCodes.Conflict),
-        ["a dearer tool and another request id"] = (r => With(r, x => (x.Tool, x.RequestId) = ("dear", "other")), ErrorCodes.PaymentStaleVoucher),
+        ["a more expensive tool"] = (r => With(r, x => x.Tool = "dear"), ErrorCodes.Conflict),
+        ["a more expensive tool and another request id"] = (r => With(r, x => (x.Tool, x.RequestId) = ("dear", "other")), ErrorCodes.PaymentStaleVoucher),
         ["no voucher"] = (r => With(r, x => x.Voucher = null), ErrorCodes.PaymentRequired),
     };
 

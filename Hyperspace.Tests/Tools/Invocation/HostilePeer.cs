@@ -19,7 +19,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>A peer with a real switch and real keys that says whatever the test wants.</summary>
+/// <summary>A peer with a real switch and real keys whose messages are scripted by the test.</summary>
 internal sealed class HostilePeer : IAsyncDisposable
 {
     public const string Tool = "count";
@@ -48,25 +48,25 @@ internal sealed class HostilePeer : IAsyncDisposable
 
     public string ToolId => $"{Identity.PeerId}/{Tool}";
 
-    /// <summary>What its record says the tool costs; null: no record.</summary>
+    /// <summary>The tool's price in the capability record, or null to serve no record.</summary>
     public ulong? RecordPrice { get; set; } = Price;
 
     public PaymentTerms Terms { get; set; }
 
     public IdentityBinding Binding { get; set; }
 
-    /// <summary>What it answers a call with, frame by frame.</summary>
+    /// <summary>The function that returns the response frames for a tool call.</summary>
     public Func<ToolInvocation, IEnumerable<byte[]>> Answer { get; set; } = _ => [];
 
-    /// <summary>What it says of a channel.</summary>
+    /// <summary>The function that returns the response to a channel status query.</summary>
     public Func<ChannelQuery, ChannelStanding> Standing { get; set; }
 
-    /// <summary>Its calls end when this does.</summary>
+    /// <summary>A task that keeps the peer's tool calls open until it completes.</summary>
     public Task Stall { get; set; } = Task.CompletedTask;
 
     public ConcurrentQueue<ToolInvocation> Seen { get; } = [];
 
-    /// <summary>How often its record was asked for.</summary>
+    /// <summary>The number of requests for the peer's capability record.</summary>
     public int RecordsAsked => _recordsAsked;
 
     public static async Task<HostilePeer> StartAsync()
@@ -133,7 +133,7 @@ internal sealed class HostilePeer : IAsyncDisposable
 
     public Task DialAsync(string address) => _switch.DialAsync(Multiaddr.Parse(address));
 
-    /// <summary>Calls a tool, with a voucher or without, and returns what came back.</summary>
+    /// <summary>Calls a tool, with or without a voucher, and returns the response frames.</summary>
     public async Task<IReadOnlyList<ToolInvocationFrame>> InvokeAsync(PeerId payee, ToolInvocation request, CancellationToken cancellationToken = default)
     {
         var frames = new List<ToolInvocationFrame>();
@@ -147,7 +147,7 @@ internal sealed class HostilePeer : IAsyncDisposable
 
     public Task<ReadOnlyMemory<byte>> CallAsync(PeerId peer, string method, byte[] payload) => _rpc.CallUnaryAsync(peer, method, payload, Timeout);
 
-    /// <summary>Opens a channel with fresh salt to a payee on the payee's own terms.</summary>
+    /// <summary>Opens a channel to a payee on the payee's terms, using a random salt.</summary>
     public async Task<(ChannelTerms Terms, OpenChannelReply Reply)> OpenAsync(
         PeerId payee,
         PaymentTerms payeeTerms,

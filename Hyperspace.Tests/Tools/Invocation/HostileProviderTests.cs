@@ -9,74 +9,76 @@ using Hyperspace.Tests.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>What providers try on a payer, over real streams: the payer's session never has spent less than it owes, nor more than it said.</summary>
+/// <summary>
+/// Tests attacks by providers on a payer over real streams. The payer's session must never record less than the payer owes, or more than the payer agreed to.
+/// </summary>
 public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<PeerProcessFixture>
 {
     private const ulong Price = HostilePeer.Price;
 
     /// <summary>
-    /// Answers to a call with a voucher of 0.001, whether the provider then admits to have taken it, and what the payer makes of it (null:
-    /// a result).
+    /// Provider behaviors for a call with a voucher of 0.001: the response, whether the provider later reports the voucher as accepted, and the payer's
+    /// expected outcome. A null code means that the call returns a result.
     /// </summary>
     private static readonly Dictionary<string, (Func<ToolInvocation, IEnumerable<byte[]>> Answer, bool Taken, string? Code, bool Ok, ulong Cost)> Lies = new()
     {
         ["an honest provider"] = (r => [HostilePeer.Receipt(r), HostilePeer.Outcome()], true, null, true, Price),
-        ["takes it and says JOURNAL_FAILED"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], true, null, false, Price),
-        ["takes it and says INTERNAL"] = (_ => [HostilePeer.Refuse(ErrorCodes.Internal)], true, null, false, Price),
-        ["takes it and says TIMEOUT"] = (_ => [HostilePeer.Refuse(ErrorCodes.Timeout)], true, null, false, Price),
-        ["takes it and says CONFLICT"] = (_ => [HostilePeer.Refuse(ErrorCodes.Conflict)], true, null, false, Price),
-        ["takes it and says RATE_LIMITED"] = (_ => [HostilePeer.Refuse(ErrorCodes.RateLimited)], true, null, false, Price),
-        ["takes it and says PAYMENT_STALE_VOUCHER"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentStaleVoucher)], true, null, false, Price),
-        ["takes it and says a code that nobody knows"] = (_ => [HostilePeer.Refuse("SURPRISE")], true, null, false, Price),
-        ["says JOURNAL_FAILED and did not take it"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], false, ErrorCodes.JournalFailed, false, 0),
-        ["says PAYMENT_INSUFFICIENT"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)], false, ErrorCodes.PaymentInsufficient, false, 0),
-        ["says PAYMENT_INSUFFICIENT and then gives an outcome"] = (
+        ["accepts the voucher and returns JOURNAL_FAILED"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], true, null, false, Price),
+        ["accepts the voucher and returns INTERNAL"] = (_ => [HostilePeer.Refuse(ErrorCodes.Internal)], true, null, false, Price),
+        ["accepts the voucher and returns TIMEOUT"] = (_ => [HostilePeer.Refuse(ErrorCodes.Timeout)], true, null, false, Price),
+        ["accepts the voucher and returns CONFLICT"] = (_ => [HostilePeer.Refuse(ErrorCodes.Conflict)], true, null, false, Price),
+        ["accepts the voucher and returns RATE_LIMITED"] = (_ => [HostilePeer.Refuse(ErrorCodes.RateLimited)], true, null, false, Price),
+        ["accepts the voucher and returns PAYMENT_STALE_VOUCHER"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentStaleVoucher)], true, null, false, Price),
+        ["accepts the voucher and returns an unknown code"] = (_ => [HostilePeer.Refuse("SURPRISE")], true, null, false, Price),
+        ["returns JOURNAL_FAILED, not accepted"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], false, ErrorCodes.JournalFailed, false, 0),
+        ["returns PAYMENT_INSUFFICIENT"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)], false, ErrorCodes.PaymentInsufficient, false, 0),
+        ["returns PAYMENT_INSUFFICIENT, then an outcome"] = (
             _ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient), HostilePeer.Outcome()],
             false,
             ErrorCodes.PaymentInsufficient,
             false,
             0
         ),
-        ["gives an outcome and then says PAYMENT_INSUFFICIENT"] = (
+        ["returns an outcome, then PAYMENT_INSUFFICIENT"] = (
             r => [HostilePeer.Receipt(r), HostilePeer.Outcome(), HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)],
             true,
             null,
             true,
             Price
         ),
-        ["gives a receipt and then refuses"] = (r => [HostilePeer.Receipt(r), HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)], true, null, false, Price),
-        ["gives an outcome and no receipt, and took it"] = (_ => [HostilePeer.Outcome()], true, null, true, Price),
-        ["gives an outcome and no receipt, and did not take it"] = (_ => [HostilePeer.Outcome()], false, null, true, 0),
-        ["gives a receipt over less"] = (
+        ["returns a receipt, then a refusal"] = (r => [HostilePeer.Receipt(r), HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)], true, null, false, Price),
+        ["outcome without a receipt, accepted"] = (_ => [HostilePeer.Outcome()], true, null, true, Price),
+        ["outcome without a receipt, not accepted"] = (_ => [HostilePeer.Outcome()], false, null, true, 0),
+        ["receipt for a lower amount, not accepted"] = (
             r => [HostilePeer.Receipt(r, a => a.AcceptedMicro--), HostilePeer.Outcome()],
             false,
             ErrorCodes.PeerUnreachable,
             false,
             0
         ),
-        ["gives a receipt over less, and took it"] = (r => [HostilePeer.Receipt(r, a => a.AcceptedMicro--), HostilePeer.Outcome()], true, null, false, Price),
-        ["gives a receipt over 2^64 - 1"] = (
+        ["receipt for a lower amount, accepted"] = (r => [HostilePeer.Receipt(r, a => a.AcceptedMicro--), HostilePeer.Outcome()], true, null, false, Price),
+        ["receipt for 2^64 - 1"] = (
             r => [HostilePeer.Receipt(r, a => a.AcceptedMicro = ulong.MaxValue), HostilePeer.Outcome()],
             false,
             ErrorCodes.PeerUnreachable,
             false,
             0
         ),
-        ["gives a receipt for another request"] = (
+        ["receipt for another request"] = (
             r => [HostilePeer.Receipt(r, a => a.RequestId = "other"), HostilePeer.Outcome()],
             false,
             ErrorCodes.PeerUnreachable,
             false,
             0
         ),
-        ["gives a receipt for another channel"] = (
+        ["receipt for another channel"] = (
             r => [HostilePeer.Receipt(r, a => a.ChannelId = ChannelPair.Bytes(7, 32)), HostilePeer.Outcome()],
             false,
             ErrorCodes.PeerUnreachable,
             false,
             0
         ),
-        ["asks for a payment once more"] = (
+        ["requests a second payment"] = (
             _ =>
                 [
                     new ToolInvocationFrame
@@ -99,7 +101,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
             false,
             0
         ),
-        ["sends garbage and took it"] = (
+        ["accepts the voucher and sends garbage"] = (
             _ =>
                 [
                     [0xff, 0xff, 0xff],
@@ -119,9 +121,9 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
             false,
             0
         ),
-        ["says nothing and took it"] = (_ => [], true, null, false, Price),
-        ["says nothing"] = (_ => [], false, ErrorCodes.PeerUnreachable, false, 0),
-        ["breaks after it took it"] = (_ => throw new InvalidOperationException("A broken provider."), true, null, false, Price),
+        ["accepts the voucher and sends nothing"] = (_ => [], true, null, false, Price),
+        ["sends nothing"] = (_ => [], false, ErrorCodes.PeerUnreachable, false, 0),
+        ["accepts the voucher and throws"] = (_ => throw new InvalidOperationException("A broken provider."), true, null, false, Price),
     };
 
     public static TheoryData<string> Answers => [.. Lies.Keys];
@@ -146,7 +148,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
         Assert.Equal((lie.Cost, Price, false), await ChannelAsync(provider));
     }
 
-    /// <summary>Asks for money on terms that the payer must not meet.</summary>
+    /// <summary>Payment terms that the payer must reject.</summary>
     private static readonly Dictionary<string, (Action<HostilePeer> Set, string Code)> BadTerms = new()
     {
         ["a record with another peer's binding"] = (p => p.Binding = ChannelPair.Stranger.Binding, ErrorCodes.ChannelRefused),
@@ -156,13 +158,13 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
         ),
         ["a record with damaged terms"] = (p => p.Terms = new PaymentTerms(p.Terms) { Escrow = ChannelPair.Bytes(9, 19) }, ErrorCodes.ChannelRefused),
         ["a record that gives no credit"] = (p => p.Terms = new PaymentTerms(p.Terms) { MaxCreditMicro = 0 }, ErrorCodes.PaymentOverDeposit),
-        ["a record that gives less credit than it asks"] = (
+        ["a record whose credit is below its price"] = (
             p => p.Terms = new PaymentTerms(p.Terms) { MaxCreditMicro = Price - 1 },
             ErrorCodes.PaymentOverDeposit
         ),
         ["a price over the budget"] = (p => p.RecordPrice = 1_000_001, ErrorCodes.BudgetExceeded),
         ["a challenge over the budget"] = (p => Challenge(p, c => c.PriceMicro = 1_000_001), ErrorCodes.BudgetExceeded),
-        ["a challenge in another currency than the budget's"] = (p => Challenge(p, c => c.Currency = "EURC"), ErrorCodes.PriceChanged),
+        ["a challenge in a different currency than the budget"] = (p => Challenge(p, c => c.Currency = "EURC"), ErrorCodes.PriceChanged),
         ["a challenge whose terms are in another currency"] = (
             p => Challenge(p, c => c.Terms = new PaymentTerms(c.Terms) { Currency = "EURC" }),
             ErrorCodes.ChannelRefused
@@ -172,7 +174,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
             p => Challenge(p, c => c.Terms = new PaymentTerms(c.Terms) { Payee = ChannelPair.Bytes(9, 20) }),
             ErrorCodes.ChannelRefused
         ),
-        ["a challenge for nothing"] = (p => Challenge(p, c => c.PriceMicro = 0), ErrorCodes.PaymentRequired),
+        ["a challenge with a price of zero"] = (p => Challenge(p, c => c.PriceMicro = 0), ErrorCodes.PaymentRequired),
         ["a challenge for 2^64 - 1"] = (p => Challenge(p, c => c.PriceMicro = ulong.MaxValue), ErrorCodes.PaymentRequired),
         ["a challenge without terms"] = (p => Challenge(p, c => c.Terms = null), ErrorCodes.PaymentRequired),
         ["a challenge without a binding"] = (p => Challenge(p, c => c.Binding = null), ErrorCodes.PaymentRequired),
@@ -225,7 +227,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     [Fact]
     public async Task A_refused_voucher_that_was_kept_is_charged_once_it_comes_to_light_and_the_channel_goes_on()
     {
-        // It takes the first voucher and denies it; the second call then meets what was taken.
+        // The provider accepts the first voucher but denies it. The second call reveals the accepted amount.
         await using var provider = await StartAsync(p => p.Answer = _ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)]);
         provider.Standing = query => StandingOf(query, Price, paid: false);
         var session = await BeginAsync(1m);

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>What a provider keeps of answers, and how much of them may be under way.</summary>
+/// <summary>Tests the provider's result cache and its limit on in-flight response bytes.</summary>
 public class KeptOutcomesTests
 {
     private const int Large = 1024 * 1024;

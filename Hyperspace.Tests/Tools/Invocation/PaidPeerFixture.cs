@@ -6,7 +6,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>A whole honest peer that sells two tools over real loopback: <c>count</c> for 0.001 and <c>dear</c> for 1.</summary>
+/// <summary>A full, honest peer that sells two tools over loopback: <c>count</c> for 0.001 and <c>dear</c> for 1.</summary>
 public sealed class PaidPeerFixture : IAsyncLifetime
 {
     public PeerProcessFixture Peer { get; } = new();
@@ -47,7 +47,7 @@ public sealed class PaidPeerFixture : IAsyncLifetime
         await Tool.DisposeAsync();
     }
 
-    /// <summary>Accepted and spent over all channels of one payer, in micro-units, as the peer's journal has it.</summary>
+    /// <summary>Returns the accepted and spent totals of all of a payer's channels in micro-units, as recorded in the peer's journal.</summary>
     internal async Task<(ulong Accepted, ulong Spent)> BooksAsync(HostilePeer payer)
     {
         var channels = (await Peer.CallAsync("micropayments.channel.list"))["result"]!
@@ -59,7 +59,7 @@ public sealed class PaidPeerFixture : IAsyncLifetime
         ulong Sum(string field) => (ulong)(channels.Sum(c => c![field]!.GetValue<decimal>()) * 1_000_000);
     }
 
-    /// <summary>Offers the tool under a name, or changes what it costs; returns its id.</summary>
+    /// <summary>Registers the tool under a name, or changes its price, and returns the tool id.</summary>
     internal async Task<string> RegisterAsync(string name, decimal price, int perTokens = 0, string currency = "USDC")
     {
         var registered = await Peer.CallAsync(

@@ -4,7 +4,7 @@ using Hyperspace.Tests.Host;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>Two whole peers: nobody pays more than what was shown, was paid before, or is allowed with the call.</summary>
+/// <summary>Tests with two full peers that a caller never pays more than the quoted price, the last paid price or the call's maximum price.</summary>
 public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture seller)
     : IClassFixture<PeerProcessFixture>,
         IClassFixture<PaidPeerFixture>,
@@ -111,7 +111,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     private static decimal CostOf(JsonNode reply) =>
         reply["result"] is { } result ? result["cost"]!.GetValue<decimal>() : throw new InvalidOperationException(reply.ToJsonString());
 
-    /// <summary>Discovers until the tool is among what is shown, at that price if one is given.</summary>
+    /// <summary>Repeats discovery until the results include the tool, at the given price if one is specified.</summary>
     private Task ShowAsync(string tool, decimal? price = null) =>
         Eventually.TrueAsync(async () =>
             (await buyer.CallAsync("tool.discover", new JsonObject { ["query"] = tool[(tool.IndexOf('/', StringComparison.Ordinal) + 1)..] }))["result"]!

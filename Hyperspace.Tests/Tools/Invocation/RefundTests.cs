@@ -12,7 +12,7 @@ using Hyperspace.Tests.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>Calls whose tool fails after they were paid, between two whole peers over real loopback: what they cost is given back.</summary>
+/// <summary>Tests refunds for paid calls whose tool fails, with two full peers connected over loopback.</summary>
 public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : IClassFixture<PaidPeerFixture>, IClassFixture<PeerProcessFixture>
 {
     private const decimal Price = 0.001m;
@@ -27,14 +27,14 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         var (session, before) = (await BeginAsync(), await BooksAsync());
         var failed = await InvokeAsync(session, how);
         Assert.Equal((false, 0m, Price), (failed["ok"]!.GetValue<bool>(), Money(failed["cost"]), Money(failed["refunded"])));
-        Assert.EndsWith("0.001 USDC was given back.", failed["error"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.EndsWith("0.001 USDC was refunded.", failed["error"]!.GetValue<string>(), StringComparison.Ordinal);
 
         var view = await CallAsync("state.get", new JsonObject { ["sessionId"] = session });
         Assert.Equal((0m, 0m), (Money(view["budget"]!["spent"]), Money(view["budget"]!["reserved"])));
         Assert.Equal((failed["error"]!.GetValue<string>(), 0m), (view["trace"]![0]!["error"]!.GetValue<string>(), Money(view["trace"]![0]!["cost"])));
         Assert.Equal(before with { Refunds = before.Refunds + Price }, await BooksAsync());
 
-        // Both ledgers say what was paid and what came back.
+        // Both ledgers record the payment and the refund.
         foreach (var (peer, other) in new[] { (payer, payee.PeerId.ToString()), (payee.Peer, payer.PeerId) })
         {
             var lines = Result(await peer.CallAsync("ledger.statement", new JsonObject { ["account"] = "peer:" + other, ["limit"] = 1000 }))[
@@ -45,7 +45,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
             Assert.True(Result(await peer.CallAsync("ledger.audit"))["ok"]!.GetValue<bool>());
         }
 
-        // What came back pays for the next call, and the seller is rated by the receipt of the failed one.
+        // The refund pays for the next call, and the failed call's receipt is used to rate the seller.
         Assert.Equal((true, Price), (await InvokeAsync(session) is var next && next["ok"]!.GetValue<bool>(), Money(next["cost"])));
         Assert.Equal(before with { Paid = before.Paid + Price, Spent = before.Spent + Price, Refunds = before.Refunds + Price }, await BooksAsync());
         var rated = await CallAsync("reputation.rate", new JsonObject { ["requestId"] = failed["receipt"]!["requestId"]!.GetValue<string>(), ["value"] = -1 });
@@ -83,10 +83,10 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
 
         var charged = await CallAsync(fail: true);
         Assert.Null(Refund(charged));
-        Assert.Contains("The price was not given back: 20 failed calls of yours", charged.Error, StringComparison.Ordinal);
+        Assert.Contains("The payment was not refunded: you have reached the limit of 20 refunds", charged.Error, StringComparison.Ordinal);
         owed += HostilePeer.Price;
 
-        // What was given back is far more than what was kept: neither a served call nor another channel changes that.
+        // The refunded total far exceeds the paid total, so neither a successful call nor a new channel enables more refunds.
         Assert.True((await CallAsync(fail: false)).Ok);
         owed += HostilePeer.Price;
         Assert.Null(Refund(await CallAsync(fail: true)));
@@ -113,10 +113,10 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
             CallRefunds.Read(outcome.Refund.Memory, new ChannelKey(payee.PeerId.ToString(), Currency.Usdc), cheat.Identity.PeerId, $"r{calls - 1}");
     }
 
-    /// <summary>What providers may send as a refund of a call of 0.001, and what of it the payer believes.</summary>
+    /// <summary>Refund records that a provider might send for a call of 0.001, and the amount that the payer accepts for each.</summary>
     private static readonly Dictionary<string, (Func<HostilePeer, CallRefund, byte[]> Record, ulong Refunded)> Records = new()
     {
-        ["a true one"] = (Seal, HostilePeer.Price),
+        ["a valid refund"] = (Seal, HostilePeer.Price),
         ["a part of the price"] = ((p, r) => Seal(p, With(r, x => x.AmountMicro--)), HostilePeer.Price - 1),
         ["more than the price"] = ((p, r) => Seal(p, With(r, x => x.AmountMicro++)), 0),
         ["2^64 - 1"] = ((p, r) => Seal(p, With(r, x => x.AmountMicro = ulong.MaxValue)), 0),
@@ -125,7 +125,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         ["another call"] = ((p, r) => Seal(p, With(r, x => x.RequestId = "other")), 0),
         ["another channel"] = ((p, r) => Seal(p, With(r, x => x.ChannelId = ChannelPair.Bytes(7, 32))), 0),
         ["another payer"] = ((p, r) => Seal(p, With(r, x => x.Payer = ChannelPair.Stranger.PeerId.ToString())), 0),
-        ["another's signature"] = ((_, r) => Seal(ChannelPair.Stranger, r), 0),
+        ["another peer's signature"] = ((_, r) => Seal(ChannelPair.Stranger, r), 0),
         ["another type"] = ((p, r) => SignedEnvelope.Seal(p.Identity.Keys, EnvelopeTypes.ServiceReceipt, r.ToByteArray(), default).Bytes.ToArray(), 0),
         ["garbage"] = ((_, _) => [0xff, 0xff], 0),
     };
@@ -160,7 +160,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         var result = await CallAsync("tool.invoke", call);
         Assert.Equal((HostilePeer.Price - refunded, refunded), (Micro(result["cost"]), Micro(result["refunded"])));
 
-        // The same record again, for another call, gives nothing back.
+        // Replaying the same record for another call refunds nothing.
         var first = provider.Seen.Last();
         provider.Answer = request => [HostilePeer.Receipt(request), Failed(provider, first, record)];
         result = await CallAsync(
@@ -242,6 +242,6 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     private static async Task<IReadOnlyList<JsonNode>> ChannelsAsync(PeerProcessFixture peer, string other) =>
         [.. Result(await peer.CallAsync("micropayments.channel.list")).AsArray().Where(c => c!["peerId"]?.GetValue<string>() == other).Select(c => c!)];
 
-    /// <summary>What the payer knows to be paid, what the payee has spent, and what both know to be given back.</summary>
+    /// <summary>The amount paid according to the payer, the amount spent according to the payee, and the refunded amount that both agree on.</summary>
     private sealed record Books(decimal Paid, decimal Spent, decimal Refunds);
 }

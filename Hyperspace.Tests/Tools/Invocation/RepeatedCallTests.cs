@@ -6,7 +6,7 @@ using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>Two whole peers: a call that is repeated by its idempotency key is run once, paid once, and answered as often as it is asked.</summary>
+/// <summary>Tests with two full peers that a call repeated with the same idempotency key runs once, is paid once and always returns its result.</summary>
 public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture seller)
     : IClassFixture<PeerProcessFixture>,
         IClassFixture<PaidPeerFixture>,
@@ -152,7 +152,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
         Assert.Equal("TOOL_NOT_FOUND", (await caller.InvokeAsync(seller.PeerId, new ToolInvocation(call) { RequestId = "r2" }))[^1].Refused.Code);
     }
 
-    /// <summary>The answer without its time, and what it did to the session.</summary>
+    /// <summary>Returns the result as JSON without its duration, step and budget.</summary>
     private static string OfTool(JsonNode result)
     {
         (result["durationMs"], result["step"], result["budget"]) = (null, null, null);
@@ -163,7 +163,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
 
     private static string? CodeOf(JsonNode reply) => reply["error"]?["data"]?["code"]?.GetValue<string>();
 
-    /// <summary>The counting tool, at the seller or as the buyer's own.</summary>
+    /// <summary>Registers the counting tool on the seller, or locally on the buyer, and returns the tool id.</summary>
     private async Task<string> ToolAsync(string kind, decimal price)
     {
         var name = string.Concat(kind.Select(c => char.IsAsciiLetter(c) ? c : '-'));
@@ -198,7 +198,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
             }
         );
 
-    /// <summary>What the session has spent, its steps, and how often the tool has run.</summary>
+    /// <summary>Returns the session's spent amount, its step count and the number of tool runs.</summary>
     private async Task<(decimal Spent, int Steps, int Served)> BooksAsync()
     {
         var session = Result(await buyer.CallAsync("state.get", new JsonObject { ["sessionId"] = _session }));

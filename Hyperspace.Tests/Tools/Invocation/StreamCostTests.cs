@@ -23,7 +23,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
-/// <summary>What a provider says that a stream has cost when its channel fails in the middle.</summary>
+/// <summary>Tests the cost that a provider reports for a stream whose channel fails mid-stream.</summary>
 public sealed class StreamCostTests : PatientTestKit
 {
     private static readonly RegisteredTool Tool = new(new ToolDefinition("tell", "", [], "{}", Amount.MicroUsdc(10), 1), new ToolProvider("echo", "{}"));
@@ -41,7 +41,7 @@ public sealed class StreamCostTests : PatientTestKit
     public async Task It_says_nothing_while_more_may_be_journalled_so_that_the_payer_asks(string code) =>
         Assert.Equal(RpcStatus.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => StreamAsync(code))).Status);
 
-    /// <summary>The answer to a stream of one token, which the channel does not pay for but answers with that code.</summary>
+    /// <summary>Returns the response frames of a one-token stream whose channel rejects the charge with the given error code.</summary>
     private async Task<List<ToolStreamFrame>> StreamAsync(string code)
     {
         var registry = ActorRegistry.For(Sys);

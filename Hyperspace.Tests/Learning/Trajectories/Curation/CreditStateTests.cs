@@ -11,7 +11,7 @@ public class CreditStateTests
 {
     private static readonly CreditLimits Small = new(Own: 3, PerAuthor: 4, Others: 9);
 
-    /// <summary>A few authors and exemplars with growing counters, so that every bound is hit.</summary>
+    /// <summary>Credit records with varied authors, exemplars and counters, chosen to reach every limit.</summary>
     private static readonly CreditRecord[] Pool =
     [
         .. Enumerable

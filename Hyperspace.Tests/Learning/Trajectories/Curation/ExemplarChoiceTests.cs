@@ -66,7 +66,7 @@ public class ExemplarChoiceTests
 
         var goals = Curriculum.Of(runs, peer => peer == Runs.Author(1).PeerId.ToString() ? 1 : 0, 10);
         Assert.Equal([("even", 0.5, 4L, 1.0), ("often", 0.8, 5L, 0.4)], goals.Select(goal => (goal.Input, goal.SuccessRate, goal.Attempts, goal.Value)));
-        Assert.Equal("50 % of 4 attempts by 1 peer went well.", goals[0].Why);
+        Assert.Equal("50 % of 4 attempts by 1 peer succeeded.", goals[0].Why);
         Assert.Single(Curriculum.Of(runs, _ => 1, 1));
     }
 

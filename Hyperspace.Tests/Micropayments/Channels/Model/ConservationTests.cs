@@ -4,9 +4,8 @@ using Xunit.Abstractions;
 namespace Hyperspace.Tests.Micropayments.Channels.Model;
 
 /// <summary>
-/// No micro-unit is made or lost, none is served unpaid, none is charged twice, whatever happens: payments, streams that break, crashes of either
-/// side before and after a write, losses, repeats and reorderings on the network, top-ups, closings of both kinds, and
-/// reorganisations of the chain.
+/// Tests that no micro-unit is created, lost or charged twice, and that nothing is served unpaid. Random histories include payments, broken streams, crashes of
+/// either side before and after a write, lost, duplicated and reordered messages, top-ups, cooperative and forced closes, and chain reorganizations.
 /// </summary>
 public class ConservationTests(ITestOutputHelper output)
 {
@@ -21,7 +20,7 @@ public class ConservationTests(ITestOutputHelper output)
         output.WriteLine($"{Histories} histories from seed {first} in {clock.Elapsed.TotalSeconds:0.0} s");
     }
 
-    /// <summary>Histories that once failed.</summary>
+    /// <summary>Replays the seeds of histories that failed in the past.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -35,7 +34,7 @@ public class ConservationTests(ITestOutputHelper output)
         }
         catch (Exception e)
         {
-            throw new Xunit.Sdk.XunitException($"The history of seed {seed} fails: {e}");
+            throw new Xunit.Sdk.XunitException($"The history with seed {seed} failed: {e}");
         }
     }
 }

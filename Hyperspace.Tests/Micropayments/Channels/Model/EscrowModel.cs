@@ -3,8 +3,8 @@ using Hyperspace.Actors.Chain;
 namespace Hyperspace.Tests.Micropayments.Channels.Model;
 
 /// <summary>
-/// The escrow contract, both token balances and a chain that forgets its last blocks: each transaction is a block, and the
-/// last <see cref="Reorganisable"/> may be undone, whereupon their transactions wait to be mined again in another order.
+/// A model of the escrow contract, both token balances and a chain with reorganizations. Each transaction is one block. The last <see cref="Reorganisable"/>
+/// blocks can be undone, and their transactions are then mined again, possibly in a different order.
 /// </summary>
 internal sealed class EscrowModel(ulong payerTokens, ReadOnlyMemory<byte> payer, ReadOnlyMemory<byte> payee, ReadOnlyMemory<byte> token)
 {
@@ -26,9 +26,9 @@ internal sealed class EscrowModel(ulong payerTokens, ReadOnlyMemory<byte> payer,
         Pass,
     }
 
-    /// <param name="Intent">The same intent is sent once.</param>
-    /// <param name="Kind">What it does.</param>
-    /// <param name="Micro">Deposit added, or cumulative amount of the voucher.</param>
+    /// <param name="Intent">The intent ID. Each intent is submitted only once.</param>
+    /// <param name="Kind">The contract operation.</param>
+    /// <param name="Micro">The amount to deposit, or the voucher's cumulative amount.</param>
     public sealed record Transaction(string Intent, Kind Kind, ulong Micro);
 
     public State Now { get; private set; } = new(payerTokens, 0, false, 0, 0, 0, false);
@@ -48,7 +48,7 @@ internal sealed class EscrowModel(ulong payerTokens, ReadOnlyMemory<byte> payer,
         }
     }
 
-    /// <summary>Mines one of those that wait; one that reverts changes nothing.</summary>
+    /// <summary>Mines one pending transaction. A reverted transaction does not change the state.</summary>
     public void Mine(Random random)
     {
         if (_waiting.Count == 0)
@@ -78,10 +78,10 @@ internal sealed class EscrowModel(ulong payerTokens, ReadOnlyMemory<byte> payer,
         }
     }
 
-    /// <summary>A block without anything of ours: time passes.</summary>
+    /// <summary>Mines an empty block to advance time.</summary>
     public void Pass() => Add(new Transaction("", Kind.Pass, 0));
 
-    /// <summary>Whether an intent has failed for good.</summary>
+    /// <summary>Returns whether an intent reverted in a finalized block.</summary>
     public bool HasReverted(string intent) => _blocks.Take(_final).Any(block => block.Mined.Intent == intent && block.Reverted);
 
     public EscrowChannel? Read() =>

@@ -3,8 +3,8 @@ using Hyperspace.Actors.Micropayments.Channels;
 namespace Hyperspace.Tests.Micropayments.Channels.Model;
 
 /// <summary>
-/// One side as its actor runs it: events are applied at once, written in groups, and what rests on them is told after that. A
-/// crash forgets what was not written, and what would have been told.
+/// Models one side of a channel as its actor runs it. Events are applied immediately and written in batches, and replies that depend on them are sent after the
+/// write. A crash discards unwritten events and their replies.
 /// </summary>
 internal sealed class Side<TState>(TState first, Func<TState, object, TState> apply)
 {

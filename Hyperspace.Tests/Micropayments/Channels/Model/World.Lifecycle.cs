@@ -84,7 +84,7 @@ internal sealed partial class World
             var decision = Payee.Decide(new PayeeChannelCommands.TopUp(ChannelPair.ChannelId, _payerId, to));
             _payee.Commit(decision.Event, () => _network.Add(() =>
                 {
-                    // A refusal on chain may be of a moment before the transaction: it is asked again.
+                    // On chain, a refusal may reflect the state before the transaction was mined, so the payer retries.
                     if (Payer.ToppingUpMicro == to && decision.Reply is PayeeChannelView view && view.Deposit.MicroUnits >= to)
                     {
                         _payer.Commit(new PayerChannelEvents.TopUpEnded(to), () => { });
@@ -182,7 +182,7 @@ internal sealed partial class World
         }
     }
 
-    /// <summary>The payee looks at the escrow; when the payer asks to close, it settles what it has.</summary>
+    /// <summary>Makes the payee poll the escrow. If the payer has requested a close, the payee settles its highest voucher.</summary>
     private void Watch()
     {
         if (Payee.Terms is null)
@@ -206,7 +206,7 @@ internal sealed partial class World
         });
     }
 
-    /// <summary>Everything arrives, everything is mined, and the channel is closed.</summary>
+    /// <summary>Delivers all messages, mines all transactions and closes the channel.</summary>
     private void Quiesce()
     {
         for (var round = 0; round < 12 && !IsOver; round++)
@@ -223,7 +223,7 @@ internal sealed partial class World
                 EndRun();
             }
 
-            // Streams that broke are metered on at their payee.
+            // The payee continues to meter broken streams.
             _streams.ToList().ForEach(Meter);
 
             Settled();
@@ -252,7 +252,7 @@ internal sealed partial class World
         Settled();
         Assert.True(
             IsOver || Payee.Terms is null,
-            $"The channel did not come to its end: {_chain.Now}, payer {Payer with { Requests = new() }}, payee {Payee with { Requests = new() }}"
+            $"The channel did not close: {_chain.Now}, payer {Payer with { Requests = new() }}, payee {Payee with { Requests = new() }}"
         );
     }
 
@@ -287,8 +287,8 @@ internal sealed partial class World
         Assert.True(Payee.AcceptedMicro <= SignedEver, "The payee holds more than was ever signed");
         Assert.True(Payee.SpentMicro <= Payee.AcceptedMicro, "More was spent than accepted");
 
-        // Also right after a crash: what was served was in the journal.
-        Assert.True(_servedMicro <= Payee.SpentMicro, "Something was served for nothing");
+        // This must also hold right after a crash, because a payment is journaled before its call is served.
+        Assert.True(_servedMicro <= Payee.SpentMicro, "A call was served without payment");
         if (_onChain)
         {
             var chain = _chain.Now;
@@ -305,12 +305,12 @@ internal sealed partial class World
                         Payer.DepositMicro,
                         Math.Max(Payer.ToppingUpMicro, _payer.State.Used.Sum(u => (decimal)u.DepositMicro) is var used ? (ulong)used : 0)
                     ),
-                "A deposit that nobody stated"
+                "The payee's deposit exceeds every deposit that the payer declared"
             );
         }
     }
 
-    /// <summary>The highest voucher that the payer's journal knows of, in this channel's life.</summary>
+    /// <summary>The highest voucher amount that the payer's journal has recorded for this channel.</summary>
     private ulong SignedEver => Payer.Used.IsEmpty ? Payer.SignedMicro : Payer.Used[^1].SignedMicro;
 
     private void CheckEnd()
@@ -321,7 +321,7 @@ internal sealed partial class World
         }
 
         Assert.Equal(Payee.DepositMicro, Payee.SettledMicro + Payee.RefundedMicro);
-        Assert.True(Payee.SettledMicro >= Payee.SpentMicro, "The payee got less than was spent");
+        Assert.True(Payee.SettledMicro >= Payee.SpentMicro, "The payee received less than was spent");
         if (_onChain)
         {
             Assert.Equal((Tokens - _chain.Now.Settled, _chain.Now.Settled), (_chain.Now.Payer, _chain.Now.Payee));

@@ -37,7 +37,7 @@ internal sealed partial class World
             }));
     }
 
-    /// <summary>The payer allows a stream that it still reads to cost more.</summary>
+    /// <summary>Makes the payer raise the cost limit of a stream that it is still reading.</summary>
     private void Raise()
     {
         if (Payer.InFlight.Keys.FirstOrDefault(id => id.StartsWith('s')) is not { } id)
@@ -65,7 +65,7 @@ internal sealed partial class World
             }));
     }
 
-    /// <summary>A voucher that has left comes without its request, so that the balance grows first.</summary>
+    /// <summary>Delivers a sent voucher without its request, so that the payee's balance grows before the request arrives.</summary>
     private void TakeEarly()
     {
         if (_sent.Count > 0)
@@ -85,7 +85,7 @@ internal sealed partial class World
         }
     }
 
-    /// <summary>Some tokens are paid for, and delivered then.</summary>
+    /// <summary>Charges for some tokens and then delivers them.</summary>
     private void Meter(StreamAtPayee stream)
     {
         var total = Math.Min(stream.LimitMicro, stream.CostMicro + (ulong)_random.Next(1, 60));
@@ -121,7 +121,7 @@ internal sealed partial class World
         }
     }
 
-    /// <summary>The payee says what it has cost, if its payer still reads.</summary>
+    /// <summary>Makes the payee end a stream and report its cost, which the payer records if it is still reading.</summary>
     private void End(StreamAtPayee stream)
     {
         _streams.Remove(stream);
@@ -137,18 +137,18 @@ internal sealed partial class World
         }
     }
 
-    /// <summary>A stream at its payee.</summary>
+    /// <summary>The payee's state for one stream.</summary>
     private sealed class StreamAtPayee(string id)
     {
         public string Id => id;
 
-        /// <summary>What its vouchers allow it to cost.</summary>
+        /// <summary>The maximum cost that the stream's vouchers cover.</summary>
         public ulong LimitMicro { get; set; }
 
-        /// <summary>What of it is paid and delivered.</summary>
+        /// <summary>The cost of the tokens that have been paid for and delivered.</summary>
         public ulong CostMicro { get; set; }
 
-        /// <summary>The next tokens are being journalled.</summary>
+        /// <summary>Whether the charge for the next tokens is being journaled.</summary>
         public bool IsPaying { get; set; }
     }
 }

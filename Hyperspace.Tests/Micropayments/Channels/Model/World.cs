@@ -7,8 +7,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Tests.Micropayments.Channels.Model;
 
 /// <summary>
-/// A payer, a payee, the network between them and the chain under them, one channel's life long. Both sides run the real
-/// decisions; only the check of a signature is a cheap one, and a forged voucher fails it.
+/// Simulates a payer, a payee, the network and the chain for the lifetime of one channel. Both sides run the production decision logic. Only signature
+/// verification is replaced, by a cheap check that forged vouchers fail.
 /// </summary>
 internal sealed partial class World
 {
@@ -191,7 +191,7 @@ internal sealed partial class World
 
     private void Report(string requestId, bool accepted)
     {
-        // A refusal may be of an older copy of the call: only the payee's status ends it then.
+        // A refusal may refer to an older duplicate of the call, so only the payee's status can resolve the payment as refused.
         if (accepted && Payer.Resolve(requestId, accepted: true) is { } resolved)
         {
             _resolvedByPayer[requestId] = true;
@@ -236,7 +236,7 @@ internal sealed partial class World
         }
     }
 
-    /// <summary>A tool ends: its call was served, or it failed and its price is given back.</summary>
+    /// <summary>Ends a running call, which is either served, or fails and is refunded.</summary>
     private void EndRun()
     {
         if (_running.Count == 0)
@@ -271,7 +271,7 @@ internal sealed partial class World
         });
     }
 
-    /// <summary>Runs are lost with their process, and what they cost stays spent.</summary>
+    /// <summary>Crashes the payee. Running calls are lost, and their cost stays spent.</summary>
     private void CrashPayee()
     {
         _payee.Crash();
@@ -281,7 +281,7 @@ internal sealed partial class World
 
     private void ApplyRefund(CallRefund refund) => _payer.Commit(Payer.Decide(refund, refund.ToByteString(), null), () => { });
 
-    /// <summary>As sessions do after calls that ended they do not know how.</summary>
+    /// <summary>Queries the payee for refunds, as sessions do for calls with an unknown outcome.</summary>
     private void AskAfterRefunds()
     {
         foreach (var requestId in _resolvedByPayer.Keys.Where(Payer.MayBeRefunded).ToList())
@@ -290,7 +290,7 @@ internal sealed partial class World
         }
     }
 
-    /// <summary>Nothing that the payer has not signed, or that another sends, changes anything.</summary>
+    /// <summary>Asserts that vouchers that the payer did not sign, or that another peer sends, change nothing.</summary>
     private void Forge()
     {
         var voucher = new Voucher { ChannelId = Id, CumulativeMicro = (ulong)_random.Next(0, 3_000) };
