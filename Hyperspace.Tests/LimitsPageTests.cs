@@ -12,7 +12,7 @@ namespace Hyperspace.Tests;
 public partial class LimitsPageTests
 {
     [Fact]
-    public void Every_limit_is_on_the_page_with_its_value()
+    public void Limits_page_lists_every_limit_with_its_value()
     {
         var listed = File.ReadAllLines(Path.Combine(Root(), "docs", "limits.md"))
             .Where(line => line.StartsWith("| `", StringComparison.Ordinal))
@@ -27,7 +27,7 @@ public partial class LimitsPageTests
     }
 
     [Fact]
-    public void Limits_of_libp2p_are_defaults_of_its_options_and_no_numbers_in_them()
+    public void Libp2p_options_use_named_limits_instead_of_numeric_literals()
     {
         var numbers =
             from file in Directory.EnumerateFiles(Path.Combine(Root(), "Hyperspace.Libp2p"), "*Options.cs", SearchOption.AllDirectories)

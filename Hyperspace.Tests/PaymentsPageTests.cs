@@ -8,7 +8,7 @@ namespace Hyperspace.Tests;
 public partial class PaymentsPageTests
 {
     [Fact]
-    public void Every_way_to_lose_money_names_tests_that_exist()
+    public void Every_documented_way_to_lose_money_names_existing_tests()
     {
         var page = File.ReadAllText(Path.Combine(Root(), "docs", "payments.md"));
         var rows = page[page.IndexOf("## Known ways to lose money", StringComparison.Ordinal)..]

@@ -12,7 +12,7 @@ public class StrictJsonTests
     [InlineData("""{"a":["x\udc00y"]}""")]
     [InlineData("""{"\ud800":1}""")]
     [InlineData("""["\ud800\ud800"]""")]
-    public void Half_a_surrogate_pair_is_no_json(string json)
+    public void Unpaired_surrogate_is_rejected(string json)
     {
         Assert.ThrowsAny<JsonException>(() => StrictJson.Parse(json));
         Assert.ThrowsAny<JsonException>(() => StrictJson.ParseNode(json));
@@ -20,10 +20,10 @@ public class StrictJsonTests
     }
 
     [Fact]
-    public void Damaged_utf8_is_no_json() => Assert.ThrowsAny<JsonException>(() => StrictJson.Parse(new byte[] { (byte)'"', 0xed, 0xa0, 0x80, (byte)'"' }));
+    public void Invalid_utf8_is_rejected() => Assert.ThrowsAny<JsonException>(() => StrictJson.Parse(new byte[] { (byte)'"', 0xed, 0xa0, 0x80, (byte)'"' }));
 
     [Fact]
-    public void Whole_pairs_and_other_escapes_are_read()
+    public void Surrogate_pairs_and_other_escapes_are_parsed()
     {
         using var json = StrictJson.Parse("""{"a\u0041":"\ud83d\ude00 \u0000\n"}""");
         Assert.Equal("\U0001F600 \0\n", json.RootElement.GetProperty("aA").GetString());
@@ -31,7 +31,7 @@ public class StrictJsonTests
     }
 
     [Fact]
-    public void The_options_hold()
+    public void Document_options_are_applied()
     {
         Assert.ThrowsAny<JsonException>(() => StrictJson.Parse("""[["\u0041"]]""", new JsonDocumentOptions { MaxDepth = 1 }));
         using var json = StrictJson.Parse(

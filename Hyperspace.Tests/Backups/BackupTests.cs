@@ -20,7 +20,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
-    public async Task A_backup_of_a_running_peer_is_for_its_owner_only_and_gives_the_same_peer_back()
+    public async Task Backup_of_a_running_peer_is_owner_only_and_restores_the_same_peer()
     {
         await RegisterAsync("kept");
         var threads = Directory.CreateDirectory(Path.Combine(provider.DataDirectory, "threads"));
@@ -46,7 +46,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
     }
 
     [Fact]
-    public async Task Nothing_is_overwritten_and_what_is_no_backup_leaves_no_directory()
+    public async Task Restore_overwrites_nothing_and_an_invalid_archive_leaves_no_directory()
     {
         var into = await Assert.ThrowsAsync<CommandException>(() => RestoreAsync(new MemoryStream(), provider.DataDirectory));
         Assert.Contains("is not empty and will not be overwritten", into.Message, StringComparison.Ordinal);
@@ -60,7 +60,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
 
     /// <summary>A container volume or a service's directory cannot be replaced with another directory, so the restore must work in place.</summary>
     [Fact]
-    public async Task An_empty_directory_is_filled_where_it_is_and_what_was_broken_off_begins_anew()
+    public async Task Restore_fills_an_empty_directory_in_place_and_restarts_after_an_interruption()
     {
         await using (var archive = File.Create(Archive))
         {
@@ -96,7 +96,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
 
     /// <summary>The payee holds vouchers that are missing from the restored journal. It presents them as proof, so neither side gains or loses money.</summary>
     [Fact]
-    public async Task A_payer_that_is_restored_from_before_its_last_payments_pays_on_and_nothing_twice()
+    public async Task Payer_restored_from_an_old_backup_keeps_paying_and_never_pays_twice()
     {
         var tool = await RegisterAsync("sold");
         var (before, after) = (Path.Combine(_directory.FullName, "before"), Path.Combine(_directory.FullName, "after"));
@@ -135,7 +135,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
 
     /// <summary>The payer's next voucher is cumulative, so it restores the full accepted amount, which the payee can then claim.</summary>
     [Fact]
-    public async Task A_payee_that_is_restored_from_before_its_last_payments_has_them_with_the_next_one()
+    public async Task Payee_restored_from_an_old_backup_recovers_missing_payments_from_the_next_voucher()
     {
         var (before, after) = (Path.Combine(_directory.FullName, "payee"), Path.Combine(_directory.FullName, "restored-payee"));
         var payer = provider.DataDirectory;

@@ -33,7 +33,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
     }
 
     [Fact]
-    public async Task A_channel_that_was_opened_after_the_backup_is_paid_over_further()
+    public async Task Channel_opened_after_the_backup_is_reused()
     {
         await BackUpAsync();
         await BuyAsync();
@@ -43,7 +43,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
     }
 
     [Fact]
-    public async Task A_deposit_that_was_raised_after_the_backup_is_known_again_before_more_than_the_old_one_is_paid()
+    public async Task Top_up_after_the_backup_is_recovered_before_payments_exceed_the_old_deposit()
     {
         var channel = await _api.CallAsync("micropayments.channel.open", new JsonObject { ["payee"] = payee.PeerId, ["budget"] = 0.02 });
         await BuyAsync();
@@ -58,7 +58,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
     }
 
     [Fact]
-    public async Task A_channel_that_was_closed_after_the_backup_is_not_paid_over_and_another_one_is()
+    public async Task Channel_closed_after_the_backup_stays_closed_and_its_successor_is_used()
     {
         await BuyAsync();
         await BackUpAsync();
@@ -72,7 +72,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
     }
 
     [Fact]
-    public async Task Calls_that_were_given_back_after_the_backup_are_not_owed()
+    public async Task Calls_refunded_after_the_backup_are_not_owed()
     {
         await BuyAsync();
         await BuyAsync();
@@ -99,7 +99,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
     /// Without reconciliation, the voucher for the more expensive call would equal the amount that the payee already has, and the call would count as paid.
     /// </summary>
     [Fact]
-    public async Task The_first_call_after_a_restore_is_not_charged_without_having_run()
+    public async Task First_call_after_a_restore_is_not_charged_without_running()
     {
         var dearer = await RegisterAsync(0.02m);
         await BuyAsync();

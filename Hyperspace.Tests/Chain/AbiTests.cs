@@ -12,14 +12,14 @@ namespace Hyperspace.Tests.Chain;
 public class AbiTests
 {
     [Fact]
-    public void Call_data_has_heads_then_tails() =>
+    public void Call_data_encodes_heads_before_tails() =>
         Assert.Equal(
             "0x516d3b88" + new string('1', 64) + Word("4d") + Word("60") + Word("21") + new string('2', 66) + new string('0', 62),
             Hex.Of(EscrowCalls.Settle(Filled(0x11, 32), 77, Filled(0x22, 33)))
         );
 
     [Fact]
-    public void A_transaction_has_the_bytes_that_every_wallet_gives_it()
+    public void Signed_transaction_matches_the_reference_encoding()
     {
         var wallet = Secp256k1Wallet.FromPrivateKey(Filled(0x46, 32));
         var signed = new Eip1559Transaction(8453, 127, 0, 128, 100_000, Filled(0x33, 20), new byte[] { 1, 2 }).Sign(wallet);
@@ -33,7 +33,7 @@ public class AbiTests
     }
 
     [Fact]
-    public void Arguments_that_do_not_fit_are_refused_not_padded()
+    public void Arguments_that_do_not_match_their_types_are_rejected_instead_of_padded()
     {
         Assert.Throws<ArgumentException>(() => Abi.Call("f(address)", Filled(1, 19)));
         Assert.Throws<ArgumentException>(() => Abi.Call("f(bytes32)", Filled(1, 31)));

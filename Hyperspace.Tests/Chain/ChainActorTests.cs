@@ -25,7 +25,7 @@ public sealed class ChainActorTests
     };
 
     [SkippableFact]
-    public async Task A_wish_is_executed_once_however_often_it_is_made()
+    public async Task Intent_submitted_repeatedly_is_executed_once()
     {
         await using var on = await StartAsync(confirmations: 2);
         var first = await on.SubmitAsync("a");
@@ -45,7 +45,7 @@ public sealed class ChainActorTests
     }
 
     [SkippableFact]
-    public async Task What_the_contract_refuses_is_rejected_and_costs_nothing()
+    public async Task Intent_that_would_revert_is_rejected_without_sending_a_transaction()
     {
         await using var on = await StartAsync(confirmations: 0);
         var call = new ChainCommands.Submit(
@@ -63,7 +63,7 @@ public sealed class ChainActorTests
     }
 
     [SkippableFact]
-    public async Task After_a_restart_the_same_bytes_are_on_their_way()
+    public async Task Same_transaction_is_rebroadcast_after_a_restart()
     {
         await using var on = await StartAsync(confirmations: 0);
         await on.Chain.AskAsync("evm_setAutomine", false);
@@ -83,7 +83,7 @@ public sealed class ChainActorTests
     }
 
     [SkippableFact]
-    public async Task A_transaction_that_is_too_cheap_is_replaced_under_the_same_nonce()
+    public async Task Underpriced_transaction_is_replaced_with_the_same_nonce()
     {
         await using var on = await StartAsync(confirmations: 0, Quick with { BumpAfter = TimeSpan.FromMilliseconds(100) });
         await on.Chain.AskAsync("evm_setAutomine", false);
@@ -99,7 +99,7 @@ public sealed class ChainActorTests
     }
 
     [SkippableFact]
-    public async Task What_a_reorganisation_takes_back_is_sent_again()
+    public async Task Transaction_dropped_by_a_reorg_is_resent()
     {
         await using var on = await StartAsync(confirmations: 4);
         await on.Chain.MineAsync(5);
@@ -116,7 +116,7 @@ public sealed class ChainActorTests
     }
 
     [SkippableFact]
-    public async Task A_node_that_often_gives_no_answer_gets_each_wish_executed_once()
+    public async Task Each_intent_is_executed_once_when_the_node_loses_requests_and_responses()
     {
         await using var on = await StartAsync(confirmations: 1, Quick with { BumpAfter = TimeSpan.FromMilliseconds(50) }, node => new UnclearNode(node));
         var ids = Enumerable.Range(0, 12).Select(i => "mint-" + i).ToList();
@@ -133,7 +133,7 @@ public sealed class ChainActorTests
     }
 
     [Fact]
-    public async Task Without_a_chain_the_answer_says_how_to_configure_one()
+    public async Task Submit_without_a_configured_chain_returns_chain_not_configured()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithChains(), services => services.AddSingleton(Identity).AddChains());
         var refusal = await engine

@@ -28,7 +28,7 @@ public class ChainJournalTests
         "0a07636c6f73652d3112202222222222222222222222222222222222222222222222222222222222222222180120642a20222222222222222222222222222222222222222222222222222222222222222230c8dc033a06377aab54d000408081dcb5b9b592ef08"
     )]
     [InlineData("chain-rejected:1", "0a07636c6f73652d3112084e6f745061796565188081dcb5b9b592ef08")]
-    public void Each_event_has_frozen_bytes_and_comes_back_from_them(string manifest, string hex)
+    public void Each_event_serializes_to_fixed_bytes_and_round_trips(string manifest, string hex)
     {
         var record = Records[manifest];
         Assert.Equal(manifest, ChainJournal.Format.ManifestOf(record));
@@ -37,7 +37,7 @@ public class ChainJournalTests
     }
 
     [Fact]
-    public void Every_event_is_in_the_format_and_in_this_test()
+    public void Every_event_type_is_mapped_in_the_format_and_covered_by_a_sample()
     {
         var events = typeof(ChainEvents)
             .GetNestedTypes(System.Reflection.BindingFlags.NonPublic)

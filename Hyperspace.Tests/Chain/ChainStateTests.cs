@@ -14,7 +14,7 @@ public class ChainStateTests
     private static readonly ChainTimes Times = new();
 
     [Property(MaxTest = 400)]
-    public void Each_intent_is_executed_exactly_once_in_the_end(int seed)
+    public void Each_intent_is_eventually_executed_exactly_once(int seed)
     {
         var history = new History(seed);
         for (var step = 0; step < 120; step++)
@@ -26,7 +26,7 @@ public class ChainStateTests
     }
 
     [Fact]
-    public void The_same_wish_is_one_wish_and_another_under_its_id_a_conflict()
+    public void Submit_is_idempotent_and_a_different_intent_with_the_same_id_conflicts()
     {
         var state = new ChainState();
         var chains = new OneChain(2);
@@ -47,14 +47,14 @@ public class ChainStateTests
     [InlineData("a", "1111111111111111111111111111111111111111", "0x", ErrorCodes.InvalidParams)]
     [InlineData("a", "0x1111111111111111111111111111111111111111", "0xabc", ErrorCodes.InvalidParams)]
     [InlineData("a", "0x1111111111111111111111111111111111111111", "hello", ErrorCodes.InvalidParams)]
-    public void A_malformed_wish_is_refused(string id, string to, string data, string code) =>
+    public void Malformed_intent_is_rejected(string id, string to, string data, string code) =>
         Assert.Equal(
             code,
             new ChainState().Decide(new ChainCommands.Submit(id, OneChain.Id, to, data), new OneChain(2), DateTimeOffset.UnixEpoch).Refusal!.Code
         );
 
     [Fact]
-    public void A_chain_that_is_not_configured_is_refused_with_how_to()
+    public void Intent_for_an_unconfigured_chain_is_rejected_with_a_remedy()
     {
         var refusal = new ChainState()
             .Decide(new ChainCommands.Submit("a", 1, "0x" + new string('1', 40), "0x"), new OneChain(2), DateTimeOffset.UnixEpoch)
@@ -64,7 +64,7 @@ public class ChainStateTests
     }
 
     [Fact]
-    public void A_fee_is_never_above_the_limit_whatever_the_node_says()
+    public void Fee_never_exceeds_the_limit_regardless_of_the_reported_gas_price()
     {
         var history = new History(1) { Price = new GasPrice(1_000_000_000_000_000, 1_000_000_000_000_000) };
         history.Submit();
@@ -79,7 +79,7 @@ public class ChainStateTests
     }
 
     [Fact]
-    public void A_transaction_that_stays_is_replaced_by_dearer_ones_of_the_same_nonce_and_not_without_end()
+    public void Stuck_transaction_gets_a_bounded_number_of_fee_bumps_with_the_same_nonce()
     {
         var history = new History(1) { Price = new GasPrice(1, 1) };
         history.Submit();
@@ -99,7 +99,7 @@ public class ChainStateTests
     }
 
     [Fact]
-    public void A_nonce_that_another_program_used_is_believed_only_after_many_blocks_and_then_final()
+    public void Intent_whose_nonce_was_used_elsewhere_is_rejected_only_after_many_blocks()
     {
         var state = new ChainState();
         var chains = new OneChain(2);
@@ -142,7 +142,7 @@ public class ChainStateTests
     }
 
     [Fact]
-    public void A_revert_counts_only_when_nothing_is_ahead()
+    public void Estimated_revert_is_ignored_while_an_earlier_transaction_is_pending()
     {
         var history = new History(1) { Reverts = _ => null };
         history.Submit();

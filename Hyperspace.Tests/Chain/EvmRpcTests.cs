@@ -23,7 +23,7 @@ public sealed class EvmRpcTests
     [InlineData("""[]""", "invalid JSON-RPC response")]
     [InlineData("""<html>""", "without a JSON-RPC response")]
     [InlineData("""{"jsonrpc":"2.0","id":ID,"error":{"code":-32000,"message":"bad key s3cr3t-key-of-mine at /v2/S3CR3T-KEY-OF-MINE"}}""", "bad key …")]
-    public async Task An_answer_is_read_strictly(string body, string? error)
+    public async Task Response_is_parsed_strictly(string body, string? error)
     {
         await using var node = new OddNode(id => body.Replace("ID", id, StringComparison.Ordinal));
         using var rpc = new EvmRpc(node.Options);
@@ -39,7 +39,7 @@ public sealed class EvmRpcTests
     }
 
     [Fact]
-    public async Task A_node_of_another_chain_is_asked_nothing()
+    public async Task Node_of_another_chain_gets_no_requests_after_the_chain_id_check()
     {
         await using var node = new OddNode(id => $$"""{"jsonrpc":"2.0","id":{{id}},"result":"0x1"}""", chainId: 5);
         using var rpc = new EvmRpc(node.Options);
@@ -48,7 +48,7 @@ public sealed class EvmRpcTests
     }
 
     [Fact]
-    public async Task A_node_that_is_away_silent_or_endless_is_an_error_without_its_address()
+    public async Task Unreachable_node_timeout_and_oversized_response_fail_without_leaking_the_url()
     {
         var node = new OddNode(id => new string(' ', 2 * 1024 * 1024) + id);
         using var endless = new EvmRpc(node.Options);
@@ -64,7 +64,7 @@ public sealed class EvmRpcTests
     }
 
     [Fact]
-    public void A_revert_says_why_whatever_the_bytes()
+    public void Revert_reason_is_decoded_from_any_bytes()
     {
         Assert.Equal("NotPayee", RevertReason.Of(Abi.Selector("NotPayee()")));
         Assert.Equal("too late", RevertReason.Of([.. Convert.FromHexString("08c379a0"), .. Abi.Encode("string", "too late")]));

@@ -43,7 +43,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_both_sides_say_is_carried_whole_also_after_the_caller_has_said_all()
+    public async Task All_bytes_are_forwarded_in_both_directions_even_after_the_caller_half_closes()
     {
         using var api = new TcpListener(IPAddress.Loopback, 0);
         api.Start();
@@ -70,7 +70,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_asks_whether_the_peer_is_ready_hears_at_once_that_nobody_runs_it()
+    public async Task Readiness_probe_fails_immediately_when_there_is_no_leader()
     {
         var port = Bind();
         await using var forwarder = new ApiForwarder(port, _standby, _data.FullName, TimeProvider.System);
@@ -82,7 +82,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_call_waits_for_a_process_to_run_the_peer_and_then_hears_what_to_do()
+    public async Task Call_waits_for_a_leader_and_then_gets_503_with_a_remedy()
     {
         var (port, time) = (Bind(), new FakeTimeProvider());
         await using var forwarder = new ApiForwarder(port, _standby, _data.FullName, time);
@@ -103,7 +103,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Calls_that_wait_and_new_ones_are_served_by_the_process_itself_when_it_takes_over()
+    public async Task Waiting_and_new_calls_are_served_locally_after_the_follower_becomes_leader()
     {
         var port = Bind();
         await using var forwarder = new ApiForwarder(port, _standby, _data.FullName, TimeProvider.System);

@@ -12,18 +12,18 @@ public class ClusterAddressTests
     [Theory]
     [InlineData("10.0.0.7", "10.0.0.7")]
     [InlineData("8.8.8.8", "127.0.0.1")]
-    public void No_public_port_is_opened_unasked(string own, string host) =>
+    public void Default_endpoint_never_uses_a_public_address(string own, string host) =>
         Assert.Equal(new ClusterEndpoint(host, 0), ClusterAddress.At(IPAddress.Parse(own)));
 
     [Theory]
     [InlineData("localhost")]
     [InlineData("127.0.0.1")]
     [InlineData("[::1]")]
-    public void Beside_their_database_processes_meet_on_loopback(string host) =>
+    public void Default_endpoint_is_loopback_when_the_database_is_local(string host) =>
         Assert.Equal(new ClusterEndpoint("127.0.0.1", 0), ClusterAddress.Towards(LocalPostgres.Parse($"postgres://{host}/peer")));
 
     [Fact]
-    public async Task Processes_on_one_machine_find_free_ports_for_their_apis_and_a_successor_has_the_usual_one_too()
+    public async Task Follower_on_the_same_machine_uses_a_free_api_port_and_binds_the_default_port_on_failover()
     {
         using var directories = new TemporaryDirectories();
         var database = new DatabaseOptions(LocalPostgres.Parse("postgres://localhost/peer"), "shop") { Listen = new ClusterEndpoint("127.0.0.1", 0) };

@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Clusters;
 public class ClusterScenarioTests(PostgresServer server, ITestOutputHelper output)
 {
     [ThoroughFact]
-    public async Task Three_processes_under_load_lose_nothing_to_a_kill_a_stop_and_a_restart_of_their_database()
+    public async Task Three_processes_under_load_lose_nothing_after_a_kill_a_stop_and_a_database_restart()
     {
         // Skips the test if PostgreSQL is not installed.
         await server.CreateAsync();

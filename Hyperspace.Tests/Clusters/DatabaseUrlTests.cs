@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Clusters;
 public class DatabaseUrlTests
 {
     [Fact]
-    public void An_address_is_read_with_its_password_and_printed_without()
+    public void Url_is_parsed_with_its_password_and_printed_without_it()
     {
         Assert.True(DatabaseUrl.TryParse("postgres://ada:p%40ss%2F%23@[::1]:6000/peer?sslmode=require", out var url, out _));
         Assert.Equal(("::1", 6000, "peer", "ada", "p@ss/#", "require"), (url.Host, url.Port, url.Name, url.User, url.Password, url.SslMode));
@@ -26,7 +26,7 @@ public class DatabaseUrlTests
     [InlineData("postgres://ada:s3cret@host/peer?sslmode=yes")]
     [InlineData("postgres://ada:s3cret@host/peer?ssl=require")]
     [InlineData("Host=host;Password=s3cret")]
-    public void What_is_no_address_is_refused_without_repeating_its_password(string text)
+    public void Invalid_url_is_rejected_without_echoing_its_password(string text)
     {
         Assert.False(DatabaseUrl.TryParse(text, out _, out var error));
         Assert.NotEmpty(error);
@@ -40,5 +40,5 @@ public class DatabaseUrlTests
     [InlineData("http://127.0.0.1:8000/v1,model=a@b", "http://127.0.0.1:8000/v1,model=a@b")]
     [InlineData("argument 'sk_live_s3cret'.", "argument 'sk_***'.")]
     [InlineData("rk_test_s3cret", "rk_***")]
-    public void Passwords_of_addresses_are_not_printed(string text, string printed) => Assert.Equal(printed, HiddenPasswords.In(text));
+    public void Passwords_and_keys_are_masked_in_printed_text(string text, string printed) => Assert.Equal(printed, HiddenPasswords.In(text));
 }

@@ -27,7 +27,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
-    public async Task Imported_keys_are_all_there_and_start_no_second_peer_beside_the_database()
+    public async Task Imported_keys_are_complete_and_cannot_start_a_peer_without_the_database()
     {
         MakeTwo();
         foreach (var name in (string[])["memory.key", "api-token", "challenge-key", "cluster.pfx", "wallet.key", "identity.key"])
@@ -40,7 +40,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_process_shows_itself_while_it_takes_a_long_history_over()
+    public async Task Leader_sends_heartbeats_during_a_long_journal_migration()
     {
         var url = await server.CreateAsync();
         MakeTwo();
@@ -65,7 +65,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_new_version_waits_for_a_backup_to_end_before_it_adds_to_the_tables()
+    public async Task Schema_upgrade_waits_for_a_running_backup()
     {
         var url = await server.CreateAsync();
         MakeTwo();
@@ -97,7 +97,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task Nobody_begins_on_an_empty_database_while_the_history_is_elsewhere()
+    public async Task Lease_on_an_empty_database_is_denied_while_the_journals_are_elsewhere()
     {
         var url = await server.CreateAsync();
         MakeTwo();
@@ -115,7 +115,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_write_that_never_ends_holds_no_successor_up()
+    public async Task Hung_write_does_not_block_the_next_leader()
     {
         var url = await server.CreateAsync();
         MakeTwo();
@@ -130,7 +130,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_build_that_may_not_read_what_a_newer_one_wrote_does_not_take_over()
+    public async Task Older_build_cannot_become_leader_after_a_build_with_newer_formats()
     {
         var url = await server.CreateAsync();
         var database = new DatabaseOptions(PostgresServer.Parse(url), "shop");
@@ -151,7 +151,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task Who_lost_the_peer_notices_though_the_server_first_refused_all_writes()
+    public async Task Leader_detects_a_lost_lease_after_the_database_was_read_only()
     {
         const string Holder =
             "SELECT coalesce(max(l.pid), 0) FROM pg_locks l JOIN pg_database d ON d.oid = l.database "
@@ -178,7 +178,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task Conversations_that_were_deleted_elsewhere_do_not_come_back()
+    public async Task Threads_deleted_by_another_process_are_not_restored()
     {
         var url = await server.CreateAsync();
         MakeTwo();
@@ -200,7 +200,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_first_start_that_was_broken_off_loses_no_conversation()
+    public async Task Interrupted_first_start_loses_no_threads()
     {
         var url = await server.CreateAsync();
         MakeTwo();
@@ -221,7 +221,7 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task The_doctor_leaves_the_ports_to_a_process_that_runs_the_peer_and_not_to_one_that_was_killed()
+    public async Task Doctor_reports_a_port_in_use_only_if_the_local_leader_is_dead()
     {
         var url = await server.CreateAsync();
         MakeTwo();

@@ -16,7 +16,7 @@ namespace Hyperspace.Tests.Clusters;
 public class MemberCallsTests(PostgresServer server)
 {
     [ThoroughFact]
-    public async Task A_member_is_paid_runs_tools_gives_prices_back_and_the_gateway_has_the_books()
+    public async Task Member_serves_and_refunds_paid_calls_and_the_gateway_ledger_agrees()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
@@ -50,7 +50,7 @@ public class MemberCallsTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task A_price_and_a_removal_count_at_a_member_from_the_moment_that_they_are_acknowledged()
+    public async Task Price_change_and_tool_removal_apply_on_a_member_as_soon_as_they_are_acknowledged()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var buyer = await cluster.BuyerAtAsync(await cluster.JoinAsync());
@@ -68,7 +68,7 @@ public class MemberCallsTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Free_calls_are_served_by_the_process_that_has_their_caller()
+    public async Task Free_calls_are_served_by_the_process_that_owns_the_callers_shard()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
@@ -82,7 +82,7 @@ public class MemberCallsTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task A_paid_call_runs_once_when_its_retry_lands_at_another_process()
+    public async Task Paid_call_runs_once_when_its_retry_reaches_another_process()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
@@ -101,7 +101,7 @@ public class MemberCallsTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task A_run_that_ends_with_its_member_is_given_back_and_does_not_run_again()
+    public async Task Call_aborted_by_a_leaving_member_is_refunded_and_not_run_again()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
@@ -121,7 +121,7 @@ public class MemberCallsTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task While_the_journal_can_neither_be_written_nor_read_paid_calls_are_refused_and_then_served_again()
+    public async Task Paid_calls_are_rejected_while_the_journal_is_unavailable_and_served_after_it_recovers()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var buyer = await cluster.BuyerAtAsync(await cluster.JoinAsync());
@@ -141,7 +141,7 @@ public class MemberCallsTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Streams_are_paid_over_channels_at_a_member_in_both_directions()
+    public async Task Streams_are_paid_in_both_directions_over_channels_on_a_member()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
@@ -165,7 +165,7 @@ public class MemberCallsTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task A_member_that_joins_gets_channels_when_their_calls_have_ended_and_no_call_fails()
+    public async Task Channels_move_to_a_new_member_only_after_their_calls_finish_and_no_call_fails()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var buyers = new List<LocalCluster.Peer>();

@@ -20,7 +20,7 @@ namespace Hyperspace.Tests.Clusters;
 public class MemberTests(PostgresServer server)
 {
     [ThoroughFact]
-    public async Task A_member_pays_another_peer_through_the_gateway_and_knows_what_that_has_learnt_of_it()
+    public async Task Member_pays_another_peer_through_the_gateway_and_shares_the_gateways_trust_data()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
@@ -42,7 +42,7 @@ public class MemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task A_member_reaches_the_mesh_through_the_transport_actors_of_the_gateway()
+    public async Task Member_reaches_the_network_through_the_gateways_transport_actors()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
@@ -69,7 +69,7 @@ public class MemberTests(PostgresServer server)
     [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_call_ends_in_its_session_when_that_has_moved_meanwhile(bool isPaid)
+    public async Task Call_is_recorded_in_its_session_after_the_session_moves(bool isPaid)
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
@@ -89,7 +89,7 @@ public class MemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task No_command_is_lost_while_members_come_and_go()
+    public async Task No_command_is_lost_while_members_join_and_leave()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var sessions = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => cluster.Gateway.BeginAsync()));
@@ -126,7 +126,7 @@ public class MemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task A_message_that_nobody_handles_causes_no_further_ones()
+    public async Task Unhandled_message_does_not_cause_further_unhandled_messages()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (system, unhandled) = (cluster.Gateway.System, new ConcurrentQueue<UnhandledMessage>());
@@ -138,7 +138,7 @@ public class MemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task A_channel_at_a_member_is_paid_over_by_hand_topped_up_and_closed()
+    public async Task Channel_on_a_member_supports_top_up_manual_payment_and_close()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (gateway, seller) = (cluster.Gateway, await cluster.SellerAtAsync(await cluster.JoinAsync()));
@@ -154,7 +154,7 @@ public class MemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Channels_on_chain_are_funded_and_closed_by_a_member_in_both_directions()
+    public async Task Member_funds_and_closes_on_chain_channels_in_both_directions()
     {
         Skip.If(await LocalChain.WhyMissingAsync() is not null, "No local chain is available.");
         await using var chain = await LocalChain.StartAsync(808080);
@@ -186,7 +186,7 @@ public class MemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task A_member_that_stops_in_the_midst_of_a_write_holds_nobody_up_for_long()
+    public async Task Member_that_stalls_during_a_write_does_not_hold_the_term_lock_for_long()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         await using var stalled = await PostgresConnection.OpenAsync(
@@ -200,7 +200,7 @@ public class MemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Who_has_another_build_or_other_terms_does_not_join_and_says_why()
+    public async Task Process_with_a_different_build_or_settings_does_not_join_and_reports_why()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (older, dearer) = (cluster.Invite(shown: entry => entry with { Build = "0" }), cluster.Invite(options => options with { MaxCreditMicro = 1 }));

@@ -11,7 +11,7 @@ namespace Hyperspace.Tests.Clusters;
 public class PaidOnPostgresTests(PostgresServer server, ITestOutputHelper output)
 {
     [ThoroughFact]
-    public async Task Books_agree_after_kill_9_of_each_side_and_a_crash_of_the_server_under_paid_calls()
+    public async Task Ledgers_agree_after_kill_9_of_each_side_and_a_database_crash_during_paid_calls()
     {
         var urls = new Dictionary<string, string> { ["payer"] = await server.CreateAsync(), ["payee"] = await server.CreateAsync() };
         await using var pair = await PaidPair.StartAsync(side => new Dictionary<string, string> { ["HYPERSPACE_DATABASE"] = urls[side] });

@@ -42,7 +42,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     }
 
     [ThoroughFact]
-    public async Task A_reader_misses_no_event_that_another_process_commits_after_a_later_one()
+    public async Task Reader_does_not_miss_an_event_that_commits_out_of_order()
     {
         await using var peer = await PeerAsync();
         var database = peer.Engine.Options.Database!;
@@ -68,7 +68,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Nothing_is_refused_lost_or_written_twice_while_the_server_restarts(bool isCrash)
+    public async Task No_write_is_rejected_lost_or_duplicated_during_a_server_restart(bool isCrash)
     {
         await using var peer = await PeerAsync();
         var written = 0;
@@ -102,7 +102,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     }
 
     [ThoroughFact]
-    public async Task Who_lost_the_peer_to_another_process_writes_nothing_more_and_is_told()
+    public async Task Former_leader_cannot_write_and_detects_the_lost_lease()
     {
         await using var peer = await PeerAsync();
         await BeginAsync(peer.Engine, new SessionId("ses_before"));
@@ -132,7 +132,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     }
 
     [ThoroughFact]
-    public async Task Replay_and_deletion_are_those_of_the_files()
+    public async Task Replay_and_deletion_behave_as_in_the_sqlite_journal()
     {
         await using var peer = await PeerAsync();
         var system = peer.Engine.System;

@@ -20,7 +20,7 @@ public sealed class ProcessCallsTests : IAsyncLifetime
     public async Task DisposeAsync() => await _engine.DisposeAsync();
 
     [Fact]
-    public async Task A_cancelled_call_ends_for_its_caller_when_it_has_ended_where_it_runs()
+    public async Task Canceled_call_completes_for_the_caller_only_after_its_handler_finishes()
     {
         var (cancelled, released) = (new TaskCompletionSource(), new TaskCompletionSource());
         Cluster.Inbound.HandleOnce<Request>(
@@ -42,7 +42,7 @@ public sealed class ProcessCallsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Failures_keep_their_status_and_defects_tell_nothing()
+    public async Task Rpc_errors_keep_their_status_and_unexpected_exceptions_leak_no_details()
     {
         Cluster.Inbound.HandleOnce<Request>((_, _) => throw new RpcException(RpcStatus.PermissionDenied, "No."));
         Assert.Equal(RpcStatus.PermissionDenied, (await FailureAsync()).Status);
@@ -54,7 +54,7 @@ public sealed class ProcessCallsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Calls_fail_when_their_actor_system_ends()
+    public async Task Calls_fail_when_their_actor_system_terminates()
     {
         var begun = new TaskCompletionSource();
         Cluster.Inbound.Handle<Request>(NeverAsync);

@@ -38,7 +38,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task An_actor_system_with_a_key_runs_a_paid_tool_and_uses_the_memory()
+    public async Task Actor_system_with_a_key_can_use_sessions_tools_and_memory()
     {
         await using var tool = await CountingTool.StartAsync();
         using (var api = ApiClient.ForDataDirectory(Data))
@@ -93,7 +93,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task Nobody_gets_in_without_a_key_or_with_one_that_was_withdrawn()
+    public async Task Unknown_or_revoked_key_is_denied_access()
     {
         var get = new GetSession { SessionId = "ses_none" };
         var key = KeyOf("orders");
@@ -118,7 +118,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task The_connection_of_a_key_that_was_replaced_under_its_name_is_cut()
+    public async Task Replacing_a_key_under_the_same_name_closes_the_old_keys_connection()
     {
         var get = new GetSession { SessionId = "ses_none" };
         await using var leaked = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
@@ -131,7 +131,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task Actor_systems_are_served_again_when_Akka_has_ended_the_one_that_served_them()
+    public async Task Remote_access_recovers_after_its_actor_system_terminates()
     {
         var access = _peer.Services.GetRequiredService<RemoteAccess>();
         var ended = access.System!;
@@ -142,7 +142,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_damaged_list_lets_nobody_in_and_stops_no_peer()
+    public async Task Corrupt_client_list_denies_all_access_without_stopping_the_peer()
     {
         var key = KeyOf("orders");
         var file = Path.Combine(Data, RemoteClients.ClientsFile);
@@ -161,7 +161,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_peer_that_starts_says_so()
+    public async Task Request_during_startup_is_rejected_as_still_starting()
     {
         var (api, starting) = (_peer.Services.GetRequiredService<JsonRpcDispatcher>(), new PeerHealth(_peer.Services, TimeProvider.System));
         using var system = ActorSystem.Create("starting");
@@ -172,7 +172,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_key_that_cannot_be_written_allows_nobody()
+    public async Task Client_is_not_granted_access_if_its_key_file_cannot_be_written()
     {
         var result = await Cli.RunAsync(null, "akka", "allow", "orders", Path.Combine(_directory.FullName, "none", "orders.pfx"), "--data", Data);
         Assert.Equal(1, result.ExitCode);
@@ -181,7 +181,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_no_request_is_not_read_and_stops_nothing()
+    public async Task Messages_that_are_not_requests_are_dropped_without_stopping_the_service()
     {
         await using var client = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
         client.Tell("text");
@@ -193,7 +193,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Every_field_is_one_of_the_local_api()
+    public void Every_remote_message_field_exists_in_the_local_api()
     {
         var methods = _peer.Methods.ToDictionary(method => method.Name);
         foreach (var (request, name, answer) in RemoteMessages.All)
@@ -213,7 +213,7 @@ public sealed class RemoteAccessTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task The_sample_runs()
+    public async Task Sample_project_runs()
     {
         var project = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "../../examples/akka-remote"));
         using var sample = Process.Start(

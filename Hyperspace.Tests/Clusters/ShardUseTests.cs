@@ -14,7 +14,7 @@ public class ShardUseTests
     public ShardUseTests() => _use = new ShardUse(_time);
 
     [Fact]
-    public async Task A_shard_moves_when_its_calls_have_ended_and_new_ones_wait_for_its_new_place()
+    public async Task Shard_is_held_after_its_calls_finish_and_new_calls_wait_for_its_release()
     {
         var first = await _use.BeginAsync(Entity, default);
         var held = _use.TryHoldAsync(Shard);
@@ -29,7 +29,7 @@ public class ShardUseTests
     }
 
     [Fact]
-    public async Task Calls_go_on_when_a_shard_that_was_held_gets_no_new_place()
+    public async Task Calls_resume_when_a_held_shard_is_not_reallocated()
     {
         Assert.True(await _use.TryHoldAsync(Shard));
         var call = _use.BeginAsync(Entity, default).AsTask();
@@ -38,7 +38,7 @@ public class ShardUseTests
     }
 
     [Fact]
-    public async Task A_shard_whose_call_does_not_end_stays_and_makes_nobody_wait_again_soon()
+    public async Task Shard_with_a_stuck_call_is_not_moved_and_is_not_held_again_immediately()
     {
         var slow = await _use.BeginAsync(Entity, default);
         var held = _use.TryHoldAsync(Shard);
@@ -52,7 +52,7 @@ public class ShardUseTests
     }
 
     [Fact]
-    public async Task A_shard_stays_while_a_call_is_old_or_a_run_is_kept()
+    public async Task Shard_is_not_moved_while_it_has_a_long_running_call_or_a_retained_run()
     {
         using (await _use.BeginAsync(Entity, default))
         {

@@ -14,7 +14,7 @@ public class SharedClockTests(PostgresServer server)
     [ThoroughTheory]
     [InlineData(4, true)]
     [InlineData(60, false)]
-    public async Task Successors_sign_later_times_than_a_process_whose_clock_was_ahead_unless_nobody_took_those(int minutes, bool goesOn)
+    public async Task New_leader_continues_from_a_fast_clock_unless_the_skew_was_too_large(int minutes, bool goesOn)
     {
         using var directories = new TemporaryDirectories();
         var (data, database) = (directories.Next(), new DatabaseOptions(PostgresServer.Parse(await server.CreateAsync()), "shop"));

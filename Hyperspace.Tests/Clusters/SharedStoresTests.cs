@@ -31,7 +31,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
 
     /// <summary>A new table that is not listed as shared would silently be empty after a failover.</summary>
     [Fact]
-    public void All_tables_of_the_stores_are_in_the_database_but_the_full_text_index()
+    public void All_store_tables_except_the_full_text_index_are_shared()
     {
         foreach (var store in new[] { NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, ShownPrices.Shared })
         {
@@ -44,7 +44,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task The_full_text_index_of_a_replica_finds_what_the_original_finds()
+    public async Task Full_text_index_of_a_mirror_returns_the_same_results_as_the_original()
     {
         var options = await OptionsAsync();
         await (await PeerProcess.StartAsync(options, 0, default)).DisposeAsync();
@@ -77,7 +77,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task What_a_peer_had_in_files_is_at_the_process_that_runs_it_next()
+    public async Task Data_migrated_from_local_files_is_available_to_the_next_leader()
     {
         var options = await OptionsAsync();
         var run = await RunAsync(options with { Database = null }, RecordAsync);
@@ -86,7 +86,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task Room_that_was_sold_and_settlements_of_others_are_at_the_process_that_runs_the_peer_next()
+    public async Task Storage_grants_and_received_settlements_are_available_to_the_next_leader()
     {
         var options = await OptionsAsync();
         await RunAsync(options, api => api.CallAsync("ledger.audit"));
@@ -116,7 +116,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     [InlineData(NoteStore.FileName)]
     [InlineData(ExperienceFile.FileName)]
     [InlineData(MatrixStore.FileName)]
-    public async Task Nothing_is_acknowledged_before_the_database_has_it(string store)
+    public async Task Write_is_not_acknowledged_before_the_database_commits_it(string store)
     {
         var options = await OptionsAsync();
         await RunAsync(options, async api =>
@@ -143,7 +143,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task Room_that_was_refused_for_the_database_is_not_granted_later()
+    public async Task Storage_grant_rejected_by_the_database_is_not_applied_locally()
     {
         var options = await OptionsAsync();
         await RunAsync(options, api => api.CallAsync("memory.list"));
@@ -163,7 +163,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_note_that_is_forgotten_here_only_is_not_called_gone()
+    public async Task Forget_fails_if_the_note_is_deleted_only_locally()
     {
         var options = await OptionsAsync();
         await RunAsync(options, async api =>
@@ -181,7 +181,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task What_a_process_acknowledged_is_not_replaced_by_a_history_that_comes_late()
+    public async Task Late_migration_from_files_does_not_overwrite_acknowledged_data()
     {
         var options = await OptionsAsync();
         await RunAsync(options with { Database = null }, api => api.CallAsync("memory.store", new JsonObject { ["content"] = "from files" }));
@@ -195,7 +195,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     [ThoroughTheory]
     [InlineData(0)]
     [InlineData(1)]
-    public async Task A_peer_whose_files_are_damaged_starts_with_all_that_the_database_has(int page)
+    public async Task Peer_with_corrupt_store_files_recovers_all_data_from_the_database(int page)
     {
         var options = await OptionsAsync();
         var run = await RunAsync(options, RecordAsync);
@@ -213,7 +213,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
 
     /// <summary>Older versions stored copies of whole files, plus the records that they had acknowledged since the last copy.</summary>
     [ThoroughFact]
-    public async Task What_an_older_version_left_in_the_database_is_taken_over_once()
+    public async Task Legacy_data_in_the_database_is_migrated_once()
     {
         var options = await OptionsAsync();
         var (url, first) = (options.Database!.Url, options.DataDirectory);

@@ -33,7 +33,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Whoever_takes_over_has_all_that_was_saved_and_nothing_else(int seed)
+    public async Task New_leader_has_exactly_the_saved_rows(int seed)
     {
         await CreateAsync();
         var random = new Random(seed);
@@ -70,7 +70,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task What_nobody_waits_for_gets_there_too_and_a_replica_reads_only_what_is_new()
+    public async Task Writes_are_flushed_in_the_background_and_a_mirror_reads_only_new_rows()
     {
         await CreateAsync();
         var (first, second, database) = (_directories.Next(), _directories.Next(), await NextTermAsync());
@@ -89,7 +89,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_process_of_an_earlier_term_is_refused_and_says_so_once()
+    public async Task Writer_of_an_earlier_term_is_rejected_and_logs_one_warning()
     {
         await CreateAsync();
         var (first, warnings) = (_directories.Next(), new List<string>());
@@ -114,7 +114,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     [ThoroughTheory]
     [InlineData(StoreLimits.OutboxEntries, false)]
     [InlineData(2, true)]
-    public async Task What_came_while_the_database_was_away_is_there_when_it_is_back(int maxOutbox, bool isEmptied)
+    public async Task Changes_made_during_a_database_outage_are_saved_after_it(int maxOutbox, bool isEmptied)
     {
         await CreateAsync();
         var (first, second, database) = (_directories.Next(), _directories.Next(), await NextTermAsync());
@@ -141,7 +141,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_replica_that_is_ahead_of_a_restored_database_is_made_anew_though_the_numbers_have_caught_up()
+    public async Task Mirror_ahead_of_a_restored_database_is_rebuilt_even_if_the_positions_have_caught_up()
     {
         await CreateAsync();
         var (first, second) = (_directories.Next(), _directories.Next());
@@ -164,7 +164,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     [ThoroughTheory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_database_that_loses_its_last_commits_gets_them_again_from_the_process_that_runs_on(bool comesMore)
+    public async Task Running_leader_rewrites_commits_that_the_database_lost(bool comesMore)
     {
         await CreateAsync();
         var (first, database) = (_directories.Next(), await NextTermAsync());
@@ -188,7 +188,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_store_that_keeps_its_file_locked_holds_up_nobody_who_waits_for_what_is_committed()
+    public async Task Locked_store_file_does_not_block_saving_committed_rows()
     {
         await CreateAsync();
         var (first, warnings) = (_directories.Next(), new List<string>());
@@ -206,7 +206,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_damaged_file_does_not_move_into_the_database_as_an_empty_one()
+    public async Task Corrupt_file_is_not_migrated_as_an_empty_store()
     {
         await CreateAsync();
         var (first, database) = (_directories.Next(), await NextTermAsync());
@@ -216,7 +216,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_replica_that_is_damaged_or_of_a_build_with_other_columns_is_made_anew()
+    public async Task Mirror_that_is_corrupt_or_has_a_different_schema_is_rebuilt()
     {
         await CreateAsync();
         var (first, damaged, older) = (_directories.Next(), _directories.Next(), _directories.Next());

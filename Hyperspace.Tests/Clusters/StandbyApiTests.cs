@@ -15,7 +15,7 @@ namespace Hyperspace.Tests.Clusters;
 public class StandbyApiTests(PostgresServer server)
 {
     [ThoroughFact]
-    public async Task Agents_at_processes_that_stand_by_call_tools_and_go_on_when_the_one_that_runs_the_peer_is_killed()
+    public async Task Agents_call_tools_through_followers_and_continue_after_the_leader_is_killed()
     {
         var shared = new Dictionary<string, string> { ["HYPERSPACE_DATABASE"] = await server.CreateAsync(), ["HYPERSPACE_CLUSTER"] = "shop" };
         var directory = Directory.CreateTempSubdirectory("hyperspace-standby-api-");

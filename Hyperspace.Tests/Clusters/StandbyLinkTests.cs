@@ -17,7 +17,7 @@ public class StandbyLinkTests
     [InlineData(ToolLimits.StandbyFrameBytes + 1)]
     [InlineData(-1)]
     [InlineData(3)]
-    public async Task A_connection_is_over_after_a_frame_that_is_none(int length)
+    public async Task Invalid_frame_closes_the_connection(int length)
     {
         // In the last case the length prefix is correct, but the payload is not a valid message.
         var bytes = new byte[] { 0, 0, 0, 0, 0xff, 0xff, 0xff };
@@ -27,7 +27,7 @@ public class StandbyLinkTests
     }
 
     [Fact]
-    public async Task Frames_that_say_nothing_are_passed_over_and_the_others_come_whole()
+    public async Task Empty_frames_are_skipped_and_other_frames_are_read_intact()
     {
         var frame = new StandbyFrame
         {
@@ -41,7 +41,7 @@ public class StandbyLinkTests
     }
 
     [Fact]
-    public async Task A_connection_that_is_silent_for_long_is_over()
+    public async Task Idle_connection_times_out()
     {
         var begun = _time.GetTimestamp();
         await using var link = new StandbyLink(new SilentStream(), _time);
@@ -57,7 +57,7 @@ public class StandbyLinkTests
     }
 
     [Fact]
-    public async Task A_call_runs_where_the_fewest_run_and_for_equal_numbers_here()
+    public async Task Call_runs_on_the_least_loaded_process_and_locally_on_a_tie()
     {
         var status = new ProcessStatus();
         var processes = new StandbyProcesses(status);
@@ -81,7 +81,7 @@ public class StandbyLinkTests
     }
 
     [Fact]
-    public async Task A_process_runs_so_many_calls_at_once_and_no_more()
+    public async Task Concurrent_calls_per_follower_are_limited()
     {
         var processes = new StandbyProcesses(new ProcessStatus());
         await using var link = new StandbyLink(new SilentStream(), _time);

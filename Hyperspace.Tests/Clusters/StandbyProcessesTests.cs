@@ -15,7 +15,7 @@ public class StandbyProcessesTests(PostgresServer server, McpPartner partner) : 
     private const string Secret = "do-not-tell-anybody";
 
     [ThoroughFact]
-    public async Task A_paid_call_runs_at_the_process_that_stands_by_and_is_given_back_when_that_is_killed()
+    public async Task Paid_call_runs_on_a_follower_and_is_refunded_when_the_follower_is_killed()
     {
         var spec = partner.Node("working-server.mjs");
         var url = await server.CreateAsync();

@@ -66,7 +66,7 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
     }
 
     [SkippableFact]
-    public async Task While_its_server_starts_there_a_call_runs_here_and_then_there()
+    public async Task Calls_run_locally_until_the_followers_server_has_started()
     {
         // No call fails or waits while the follower's server starts.
         await StartBothAsync();
@@ -75,7 +75,7 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
     }
 
     [SkippableFact]
-    public async Task A_call_that_nobody_waits_for_ends_there_too()
+    public async Task Cancellation_propagates_to_the_follower()
     {
         await StartBothAsync();
         using var caller = new CancellationTokenSource();
@@ -88,7 +88,7 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
     }
 
     [SkippableFact]
-    public async Task A_call_fails_when_the_process_ends_that_runs_it_and_the_next_one_runs_here()
+    public async Task Call_fails_when_its_follower_stops_and_the_next_call_runs_locally()
     {
         await StartBothAsync();
         var call = _bridge.CallAsync(Wait, new { file = Released });
@@ -101,7 +101,7 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
     }
 
     [Fact]
-    public async Task Who_has_another_certificate_is_no_process_of_this_peer()
+    public async Task Connection_with_a_foreign_certificate_is_rejected()
     {
         using var foreign = ClusterCertificate.LoadOrCreate(_data.CreateSubdirectory("foreign").FullName, TimeProvider.System);
         using var own = ClusterCertificate.LoadOrCreate(_data.FullName, TimeProvider.System);

@@ -24,7 +24,7 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
     private const string ClusterName = "shop";
 
     [ThoroughFact]
-    public async Task A_paid_tool_is_served_on_when_the_process_that_runs_the_peer_is_killed_or_stopped()
+    public async Task Paid_tool_stays_available_when_the_leader_is_killed_or_stopped()
     {
         var url = await server.CreateAsync();
         var shared = new Dictionary<string, string> { ["HYPERSPACE_DATABASE"] = url, ["HYPERSPACE_CLUSTER"] = ClusterName };
@@ -105,7 +105,7 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public async Task Who_hangs_loses_the_peer_and_stands_by_when_it_goes_on()
+    public async Task Hung_leader_is_replaced_and_becomes_a_follower_when_it_resumes()
     {
         var url = await server.CreateAsync();
         using var directory = new TemporaryDirectories();
@@ -136,7 +136,7 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public async Task Who_may_ask_over_Akka_is_the_same_after_a_takeover()
+    public async Task Akka_remote_access_list_survives_a_failover()
     {
         using var directory = new TemporaryDirectories();
         var (first, second) = (directory.Next(), directory.Next());
@@ -161,7 +161,7 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public async Task A_second_process_without_a_cluster_another_peer_and_another_cluster_are_refused()
+    public async Task Start_is_rejected_with_wrong_keys_a_wrong_cluster_name_or_no_cluster_name()
     {
         var url = await server.CreateAsync();
         using var directory = new TemporaryDirectories();
@@ -185,7 +185,7 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public async Task A_peer_takes_its_history_from_files_into_a_database_and_does_not_start_without_it()
+    public async Task Peer_migrates_its_journals_to_the_database_and_then_requires_the_database()
     {
         using var directory = new TemporaryDirectories();
         var options = new PeerOptions { DataDirectory = directory.Next() };

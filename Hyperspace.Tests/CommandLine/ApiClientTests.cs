@@ -11,7 +11,7 @@ namespace Hyperspace.Tests.CommandLine;
 public class ApiClientTests
 {
     [Fact]
-    public async Task A_peer_that_does_not_answer_in_time_is_reported_in_a_sentence()
+    public async Task Timeout_is_reported_as_a_command_error()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
@@ -23,7 +23,7 @@ public class ApiClientTests
     [Theory]
     [InlineData(null)]
     [InlineData("K")]
-    public async Task A_paid_answer_is_not_lost_to_a_session_that_cannot_be_ended(string? idempotencyKey)
+    public async Task Paid_result_is_returned_even_if_the_session_cannot_be_ended(string? idempotencyKey)
     {
         await using var peer = await LoopbackSite.StartAsync(app =>
             app.MapPost("/rpc", (JsonObject request) =>
@@ -40,7 +40,7 @@ public class ApiClientTests
     [Theory]
     [InlineData("no address", "token")]
     [InlineData("http://127.0.0.1:1/", "to\nken")]
-    public void Files_that_cannot_be_read_are_reported_in_a_sentence(string address, string token)
+    public void Unreadable_url_or_token_file_is_reported_as_a_command_error(string address, string token)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-client-");
         File.WriteAllText(Path.Combine(directory.FullName, PeerLocation.UrlFileName), address);

@@ -9,7 +9,7 @@ public class ChainsFileTests
     private const string Token = """{"address":"0x1111111111111111111111111111111111111111","name":"T","version":"1","currency":"USDC"}""";
 
     [Fact]
-    public void Known_chains_bring_their_token_and_others_are_described()
+    public void Built_in_chains_use_their_default_token_and_custom_chains_specify_one()
     {
         Environment.SetEnvironmentVariable("HYPERSPACE_TEST_RPC", "https://node.example/v2/key");
         var chains = ChainsFile.Parse(
@@ -50,7 +50,7 @@ public class ChainsFileTests
     [InlineData("""{"chains":[{"chain":"x","rpcUrl":"http://a"}]}""", "chainId is missing")]
     [InlineData("""{"chains":[{"chain":"x","chainId":0,"rpcUrl":"http://a"}]}""", "chainId must be an integer")]
     [InlineData("""{"chains":[{"chain":"base","rpcUrl":"http://a"},{"chain":"base","rpcUrl":"http://b"}]}""", "listed more than once")]
-    public void What_is_wrong_is_named_and_no_url_repeated(string text, string named)
+    public void Invalid_file_is_reported_in_one_line_without_echoing_the_url(string text, string named)
     {
         var wrong = Assert.Throws<CommandException>(() => ChainsFile.Parse(text, "f"));
         Assert.Contains(named, wrong.Message, StringComparison.Ordinal);
@@ -59,7 +59,7 @@ public class ChainsFileTests
     }
 
     [Fact]
-    public void No_file_in_the_data_directory_is_no_chain_and_a_named_one_must_be_there()
+    public void Default_file_is_optional_but_an_explicit_file_must_exist()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-chains-").FullName;
         try

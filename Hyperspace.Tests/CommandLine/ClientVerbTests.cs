@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.CommandLine;
 public sealed class ClientVerbTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Fact]
-    public async Task A_tool_that_fails_ends_with_1_and_its_error_is_told()
+    public async Task Failed_tool_call_exits_with_code_1_and_prints_the_error()
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-docs-");
         var registered = await peer.CallAsync(
@@ -42,7 +42,7 @@ public sealed class ClientVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     }
 
     [Fact]
-    public async Task A_picture_that_is_fetched_is_saved_and_its_trace_is_text()
+    public async Task Fetched_image_is_saved_to_a_file_and_traced_as_text()
     {
         byte[] picture = [0x89, 0x50, 0x4e, 0x47, 0xff, 0x00];
         await using var site = await LoopbackSite.StartAsync(s => s.MapGet("/passwd.png", () => Results.Bytes(picture, "image/png", "../../evil.sh")));
@@ -72,7 +72,7 @@ public sealed class ClientVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     }
 
     [ThoroughFact]
-    public async Task A_discovery_that_finds_nothing_says_why_and_a_search_that_finds_nothing_is_worth_nothing()
+    public async Task Empty_discovery_explains_why_and_an_empty_search_result_scores_zero()
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-docs-");
         var registered = await peer.CallAsync(
@@ -111,7 +111,7 @@ public sealed class ClientVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     }
 
     [Fact]
-    public async Task Long_ids_stay_on_one_line()
+    public async Task Long_ids_are_not_wrapped()
     {
         var status = await Cli.RunAsync(null, "status", "--data", peer.DataDirectory);
         Assert.Equal(0, status.ExitCode);

@@ -23,7 +23,7 @@ public class CompletionTests
     [InlineData("hyperspace start --prof", "--profile")]
     [InlineData("hyperspace start --profile re", "relay")]
     [InlineData("hyperspace fetch http", "")]
-    public async Task Bash_completes_verbs_options_and_their_values(string line, string completed)
+    public async Task Bash_completes_commands_options_and_option_values(string line, string completed)
     {
         Skip.If((await Shell.RunAsync("command -v bash", new Dictionary<string, string>())).ExitCode != 0, "bash is not installed.");
         var environment = new Dictionary<string, string>

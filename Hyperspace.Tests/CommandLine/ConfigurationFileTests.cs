@@ -14,7 +14,7 @@ public sealed class ConfigurationFileTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
-    public void The_file_sets_what_neither_an_option_nor_a_variable_does()
+    public void File_provides_settings_that_no_option_or_environment_variable_sets()
     {
         File.WriteAllText(
             FileName,
@@ -45,7 +45,7 @@ public sealed class ConfigurationFileTests : IDisposable
     [InlineData("""{"profile":"lite"}""", "profile: invalid profile 'lite'")]
     [InlineData("""{"profile":{}}""", "profile must be a string")]
     [InlineData("""{"mdns":"yes"}""", "mdns must be true or false")]
-    public async Task What_is_wrong_with_the_file_is_told_with_its_name_and_the_environment_goes_before_it(string text, string named)
+    public async Task Invalid_file_is_a_usage_error_that_names_the_file(string text, string named)
     {
         await File.WriteAllTextAsync(FileName, text);
         var told = await Cli.RunAsync(null, "config", "--data", _directory.FullName);

@@ -6,14 +6,14 @@ namespace Hyperspace.Tests.CommandLine;
 public class EmbedderOptionTests
 {
     [Fact]
-    public void An_endpoint_is_read_as_that_of_the_reflector_is() =>
+    public void Endpoint_is_parsed_in_the_same_format_as_the_reflector_endpoint() =>
         Assert.Equal(
             new ModelEndpoint(ModelWire.OpenAI, new Uri("http://127.0.0.1:8000/v1"), "bge-small", "secret-key"),
             EmbedderOption.Parse("openai=http://127.0.0.1:8000/v1,model=bge-small", "secret-key", out _)
         );
 
     [Fact]
-    public void A_folder_is_read_when_both_files_lie_in_it_and_what_is_missing_is_said()
+    public void Onnx_folder_requires_both_files_and_the_error_names_the_missing_ones()
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-embedder-");
         try
@@ -43,7 +43,7 @@ public class EmbedderOptionTests
     [InlineData("bge-small", "onnx=FOLDER")]
     [InlineData("openai=http://127.0.0.1/v1", "model=NAME")]
     [InlineData("openai=http://user:sk-secret@127.0.0.1/v1,model=x", "HYPERSPACE_MODEL_KEY")]
-    public void Anything_else_is_an_error_that_says_what_to_do_and_repeats_no_secret(string text, string expected)
+    public void Invalid_value_is_rejected_with_a_remedy_and_without_echoing_secrets(string text, string expected)
     {
         Assert.Null(EmbedderOption.Parse(text, null, out var error));
         Assert.Contains(expected, error, StringComparison.Ordinal);

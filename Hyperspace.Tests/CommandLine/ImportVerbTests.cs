@@ -10,7 +10,7 @@ public sealed class ImportVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("hyperspace-home-");
 
     [ThoroughFact]
-    public async Task Transcripts_are_shown_recorded_after_a_yes_and_only_once()
+    public async Task Transcripts_are_previewed_and_recorded_once_after_confirmation()
     {
         Copy("claude-code.jsonl", ".claude/projects/-home-jane-src-acme-billing/d8e4e19e.jsonl");
         Copy("codex.jsonl", ".codex/sessions/2026/12/22/rollout-2026-12-22.jsonl");

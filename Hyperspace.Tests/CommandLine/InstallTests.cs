@@ -43,7 +43,7 @@ public sealed class InstallTests : IAsyncLifetime
     [SkippableTheory]
     [InlineData("sh")]
     [InlineData("bash")]
-    public async Task The_command_is_there_in_a_new_terminal_and_a_second_run_changes_nothing(string shell)
+    public async Task Install_puts_the_command_on_the_path_and_is_idempotent(string shell)
     {
         await ReleaseAsync("first");
         Assert.Contains(".bashrc", await Shell.OutputAsync($"curl -fsSL {Url}/install.sh | {shell}", _environment), StringComparison.Ordinal);
@@ -55,7 +55,7 @@ public sealed class InstallTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_newer_program_leaves_the_one_before_it_to_a_peer_that_runs()
+    public async Task Upgrade_retains_the_previous_version_for_a_running_peer()
     {
         foreach (var version in (string[])["first", "second", "third"])
         {
@@ -71,7 +71,7 @@ public sealed class InstallTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Uninstalling_stops_the_peer_takes_the_line_back_and_leaves_the_data()
+    public async Task Uninstall_stops_the_peer_restores_the_shell_profile_and_keeps_the_data()
     {
         var profile = Path.Combine(Home, ".bashrc");
         await File.WriteAllTextAsync(profile, "alias ll='ls -l'\n");
@@ -94,7 +94,7 @@ public sealed class InstallTests : IAsyncLifetime
     [InlineData("a program that does not start", "libexample is missing")]
     [InlineData("no address", "HYPERSPACE_DOWNLOAD_URL")]
     [InlineData("nothing there", "Failed to download")]
-    public async Task What_is_in_the_way_is_told_and_nothing_is_installed(string problem, string told)
+    public async Task Failed_install_reports_the_cause_and_installs_nothing(string problem, string told)
     {
         await ReleaseAsync("first", problem == "a program that does not start" ? "echo libexample is missing >&2; exit 127" : "");
         var sums = Path.Combine(Released, "SHA256SUMS");
@@ -133,7 +133,7 @@ public sealed class InstallTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task The_real_program_starts_from_the_archive_and_from_the_Debian_package()
+    public async Task Real_program_starts_from_the_archive_and_from_the_Debian_package()
     {
         // Use the build under test. Unlike a release, it requires .NET to be installed.
         var built = Path.GetDirectoryName(typeof(PeerProcess).Assembly.Location)!.Replace("Hyperspace.Tests", "Hyperspace.Host", StringComparison.Ordinal);

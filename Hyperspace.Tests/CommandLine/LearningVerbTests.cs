@@ -15,7 +15,7 @@ public sealed class LearningVerbTests(PeerProcessFixture peer) : IClassFixture<P
     private static readonly string[] ForTheBuild = ["api-docs"];
 
     [ThoroughFact]
-    public async Task A_run_goes_from_record_to_context_and_curriculum()
+    public async Task Recorded_run_appears_in_the_context_and_the_curriculum()
     {
         Assert.Equal(TaskType, (await JsonAsync("follow", TaskType))["taskType"]!.GetValue<string>());
         Assert.Contains(TaskType, await TextAsync("task-types"), StringComparison.Ordinal);
@@ -43,7 +43,7 @@ public sealed class LearningVerbTests(PeerProcessFixture peer) : IClassFixture<P
     }
 
     [ThoroughFact]
-    public async Task A_skill_is_described_found_and_judged_and_withdrawn()
+    public async Task Skill_can_be_registered_found_rated_and_unregistered()
     {
         var id = (await JsonAsync("matrix", "register", "skill", "helm-deploy", "Deploys charts to kubernetes.", "--tag", "kubernetes"))[
             "id"
@@ -56,7 +56,7 @@ public sealed class LearningVerbTests(PeerProcessFixture peer) : IClassFixture<P
     }
 
     [ThoroughFact]
-    public async Task A_peer_is_rated_and_told_of()
+    public async Task Peer_can_be_rated_and_its_reputation_shown()
     {
         Assert.Equal(0, (await JsonAsync("rate", "-0.5", "--peer", Stranger))["gossiped"]!.GetValue<int>());
         var told = await TextAsync("reputation", Stranger);
@@ -66,7 +66,7 @@ public sealed class LearningVerbTests(PeerProcessFixture peer) : IClassFixture<P
     }
 
     [Fact]
-    public async Task Every_method_of_learning_has_a_verb_or_a_reason_and_every_verb_a_line_in_the_docs()
+    public async Task Every_learning_method_has_a_command_or_an_exemption_and_every_command_is_documented()
     {
         var root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
         var verbs = string.Concat(Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "CommandLine"), "*.cs").Select(File.ReadAllText));

@@ -11,6 +11,6 @@ public class LocalToolsOptionTests
     [InlineData("/home/ada", false)]
     [InlineData("/home", false)]
     [InlineData("/", false)]
-    public void The_working_directory_is_open_unless_it_holds_all_that_a_user_has(string current, bool isOpen) =>
+    public void Working_directory_is_allowed_by_default_unless_it_contains_the_home_directory(string current, bool isOpen) =>
         Assert.Equal(isOpen ? [current] : [], LocalToolsOption.DefaultFolders(current, "/home/ada"));
 }

@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.CommandLine;
 public class ModelEndpointOptionTests
 {
     [Fact]
-    public void A_wire_an_address_and_a_model_are_read_and_the_key_comes_from_elsewhere_and_is_never_told()
+    public void Protocol_url_and_model_are_parsed_and_the_api_key_is_never_printed()
     {
         Assert.Equal(
             new ModelEndpoint(ModelWire.OpenAI, new Uri("http://127.0.0.1:8000/v1"), "qwen2.5:7b,q4", "secret-key"),
@@ -28,7 +28,7 @@ public class ModelEndpointOptionTests
     [InlineData("openai=127.0.0.1:80,model=x", "invalid model URL")]
     [InlineData("openai=http://user:sk-secret@127.0.0.1/v1,model=x", "HYPERSPACE_MODEL_KEY")]
     [InlineData("openai=http://127.0.0.1/v1?key=sk-secret,model=x", "HYPERSPACE_MODEL_KEY")]
-    public void Anything_else_is_an_error_that_says_what_to_do_and_repeats_no_secret(string text, string expected)
+    public void Invalid_value_is_rejected_with_a_remedy_and_without_echoing_secrets(string text, string expected)
     {
         Assert.Null(ModelEndpointOption.Parse(text, null, out var error));
         Assert.Contains(expected, error, StringComparison.Ordinal);
@@ -36,14 +36,14 @@ public class ModelEndpointOptionTests
     }
 
     [Fact]
-    public void A_key_that_no_header_may_have_is_refused_without_being_told()
+    public void Api_key_with_invalid_header_characters_is_rejected_without_being_echoed()
     {
         Assert.Null(ModelEndpointOption.Parse("openai=http://127.0.0.1/v1,model=x", "broken\nkey", out var error));
         Assert.DoesNotContain("broken", error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_playbook_is_printed_under_its_sections_as_ACE_prints_it()
+    public void Playbook_is_printed_by_section_in_the_ACE_format()
     {
         static JsonObject Bullet(string id, string section, string text) =>
             new()

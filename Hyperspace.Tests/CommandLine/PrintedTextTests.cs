@@ -14,14 +14,14 @@ public class PrintedTextTests
     [InlineData("Gr\u00fc\u00dfe, \u4f60\u597d \U0001f468\u200d\U0001f469", "Gr\u00fc\u00dfe, \u4f60\u597d \U0001f468\u200d\U0001f469")]
     [InlineData("a\r\n\tb\u007f", @"a\r\n\tb\u007f")]
     [InlineData(Hostile, Shown)]
-    public void A_text_stays_on_its_line_and_commands_no_terminal(string text, string shown) => Assert.Equal(shown, Print.OnOneLine(text));
+    public void Single_line_output_escapes_line_breaks_and_control_characters(string text, string shown) => Assert.Equal(shown, Print.OnOneLine(text));
 
     [Fact]
-    public void A_text_of_many_lines_keeps_them_and_commands_no_terminal() =>
+    public void Multiline_output_keeps_line_breaks_and_escapes_control_characters() =>
         Assert.Equal("a\tb\n  c\n" + Shown.Replace(@"\n", "\n", StringComparison.Ordinal), Print.OnLines("a\tb\r\n  c\n" + Hostile));
 
     [Fact]
-    public void A_context_is_printed_in_the_lines_whose_tokens_were_counted_and_none_that_others_forge()
+    public void Context_is_printed_as_counted_and_untrusted_text_cannot_forge_lines()
     {
         var context = new JsonObject
         {
@@ -54,7 +54,7 @@ public class PrintedTextTests
     }
 
     [Fact]
-    public void A_playbook_is_printed_without_what_others_forge() =>
+    public void Playbook_output_escapes_untrusted_text() =>
         Assert.Equal($"## INSIGHTS\n[b] helpful=1 harmful=0 :: {Shown}", PlaybookCommand.Text([Bullet(Hostile)]));
 
     private static JsonObject Bullet(string text) =>

@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.CommandLine;
 public sealed class SellerVerbTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
-    public async Task A_tool_is_added_priced_and_removed()
+    public async Task Tool_can_be_added_repriced_and_removed()
     {
         await using var site = await LoopbackSite.StartAsync(s => s.MapPost("/sum", () => "3"));
         var added = await RunAsync("tools", "add", "sum", "Adds numbers.", "--url", site.Urls.First() + "/sum", "--price", "0.01", "--header", "X-Key: k");
@@ -24,7 +24,7 @@ public sealed class SellerVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     }
 
     [Fact]
-    public async Task An_mcp_server_is_named_by_its_url_or_its_command()
+    public async Task Import_of_a_missing_mcp_command_and_add_without_a_provider_report_the_cause()
     {
         var told = await Cli.RunAsync(null, "tools", "import", "--tool", "x", "--data", peer.DataDirectory, "--", "/no/such/command", "-y", "package");
         Assert.Equal(1, told.ExitCode);
@@ -41,7 +41,7 @@ public sealed class SellerVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     [InlineData("income --bye tool", "Did you mean '--by'?")]
     [InlineData("cluster export keys", "start the peer here with --database")]
     [InlineData("income --since yesterday", "Specify a date such as 2026-12-31")]
-    public async Task A_slip_is_answered_with_one_sentence(string line, string words)
+    public async Task User_mistake_is_reported_in_one_line(string line, string words)
     {
         var told = await Cli.RunAsync(null, [.. line.Split(' '), "--data", peer.DataDirectory]);
         Assert.Contains(words, Assert.Single(told.Errors.Trim().Split('\n')), StringComparison.Ordinal);

@@ -18,7 +18,7 @@ public sealed class StartAndStopTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
-    public async Task A_peer_that_is_told_to_stop_as_soon_as_it_is_ready_ends_well_and_takes_its_address_back()
+    public async Task Sigterm_right_after_startup_exits_cleanly_and_removes_the_url_file()
     {
         using var peer = Cli.Start(null, Arguments(Data));
         var ready = JsonNode.Parse((await peer.StandardOutput.ReadLineAsync())!)!;
@@ -33,7 +33,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [Fact]
-    public async Task A_peer_that_is_told_to_stop_while_it_starts_ends_without_a_stack_trace()
+    public async Task Sigterm_during_startup_exits_without_a_stack_trace()
     {
         using var peer = Cli.Start(null, Arguments(Data));
         await Eventually.TrueAsync(() => File.Exists(Path.Combine(Data, "lock")), timeoutSeconds: 60);
@@ -48,7 +48,7 @@ public sealed class StartAndStopTests : IDisposable
     [InlineData("a short token", PeerLocation.TokenFileName)]
     [InlineData("an open key", "chmod 600")]
     [InlineData("a damaged journal", "journal")]
-    public async Task A_data_directory_that_cannot_be_used_is_reported_in_a_sentence(string problem, string named)
+    public async Task Unusable_data_directory_is_reported_as_an_error_that_names_the_cause(string problem, string named)
     {
         switch (problem)
         {
@@ -73,7 +73,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [Fact]
-    public async Task A_port_in_use_is_told_before_anything_is_started()
+    public async Task Port_in_use_is_reported_before_anything_starts()
     {
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
@@ -87,7 +87,7 @@ public sealed class StartAndStopTests : IDisposable
     [InlineData(false, true, null, "HYPERSPACE_API_PORT")]
     [InlineData(false, false, null, "HYPERSPACE_API_PORT", "HYPERSPACE_LISTEN")]
     [InlineData(false, false, "7500", "HYPERSPACE_LISTEN")]
-    public void A_peer_that_is_started_again_takes_other_ports_only_for_those_that_are_taken(
+    public void Restarted_peer_changes_only_the_ports_that_are_in_use(
         bool isApiFree,
         bool isListenFree,
         string? apiPort,
@@ -110,7 +110,7 @@ public sealed class StartAndStopTests : IDisposable
         );
 
     [ThoroughFact]
-    public async Task A_peer_in_the_background_keeps_its_directory_to_its_owner_and_says_how_it_is_stopped()
+    public async Task Background_peer_has_an_owner_only_directory_and_prints_the_stop_command()
     {
         // Simulate the URL file that a killed peer leaves behind.
         PrivateFiles.MakeDirectory(Data);
@@ -132,7 +132,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [ThoroughFact]
-    public async Task Ports_of_one_start_are_not_remembered_for_the_next()
+    public async Task Ports_from_the_environment_are_not_saved_for_the_next_start()
     {
         var ports = new Dictionary<string, string> { ["HYPERSPACE_API_PORT"] = "0", ["HYPERSPACE_LISTEN"] = "/ip4/127.0.0.1/tcp/0" };
         using var peer = Cli.Start(ports, "start", "--json", "--data", Data, "--max-credit", "3");

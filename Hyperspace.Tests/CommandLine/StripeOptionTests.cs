@@ -13,7 +13,7 @@ public sealed class StripeOptionTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
-    public void The_file_names_an_account_whose_key_is_not_shown()
+    public void Account_is_read_from_the_config_file_and_its_key_is_masked()
     {
         File.WriteAllText(Path.Combine(_directory.FullName, ConfigurationFile.Name), """{"stripe-key":"rk_live_s3cret","stripe-payment-method":"pm_1"}""");
         var (read, settings) = Read();
@@ -24,7 +24,7 @@ public sealed class StripeOptionTests : IDisposable
     }
 
     [Fact]
-    public void Without_a_key_there_is_no_account() => Assert.Null(Read().Options);
+    public void No_account_is_configured_without_a_key() => Assert.Null(Read().Options);
 
     [Theory]
     [InlineData("--stripe-payment-method", "--stripe-key", "pm_1")]
@@ -33,7 +33,7 @@ public sealed class StripeOptionTests : IDisposable
     [InlineData("--stripe-key", "--stripe-key", "s3cret")]
     [InlineData("--stripe-key", "--stripe-url", "sk_live_s3cret", "--stripe-payment-method", "pm_1", "--stripe-url", "http://api.stripe.com")]
     [InlineData("--stripe-key", "--stripe-url", "sk_live_s3cret", "--stripe-payment-method", "pm_1", "--stripe-url", "https://s3cret@api.stripe.com")]
-    public void What_is_wrong_is_named_and_no_key_repeated(string option, string named, params string[] values)
+    public void Invalid_option_is_named_without_echoing_the_key(string option, string named, params string[] values)
     {
         var wrong = Assert.Throws<CommandException>(() => Read([option, .. values]));
         Assert.StartsWith(named, wrong.Message, StringComparison.Ordinal);

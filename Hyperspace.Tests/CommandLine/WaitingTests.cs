@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.CommandLine;
 public class WaitingTests
 {
     [Fact]
-    public void Nothing_is_said_for_two_seconds_then_how_long_it_takes_and_the_line_goes_in_the_end()
+    public void Elapsed_time_is_shown_after_two_seconds_and_erased_on_dispose()
     {
         var (time, terminal) = (new FakeTimeProvider(), new StringWriter());
         using (Waiting.For("The server is starting", terminal, time))

@@ -37,7 +37,7 @@ public class WrongUsageTests
     [InlineData("net|--dht-mode|both", "server or client")]
     [InlineData("net|--message-id|go", "js or spec")]
     [InlineData("net|--dht-protocol|kad", "--dht-protocol")]
-    public async Task Wrong_usage_ends_with_2_and_a_sentence(string arguments, string named)
+    public async Task Usage_error_exits_with_code_2_and_one_line(string arguments, string named)
     {
         var result = await Cli.RunAsync(null, arguments.Split('|', StringSplitOptions.RemoveEmptyEntries));
         Assert.Equal(2, result.ExitCode);
@@ -47,7 +47,7 @@ public class WrongUsageTests
     }
 
     [Fact]
-    public void No_verb_takes_an_option_that_it_does_not_have_for_an_argument()
+    public void No_command_accepts_an_unknown_option_as_an_argument()
     {
         const string Misspelled = "--no-such-option";
         var root = Verbs.Root();
@@ -75,7 +75,7 @@ public class WrongUsageTests
     [InlineData("HYPERSPACE_API_PORT", "abc")]
     [InlineData("HYPERSPACE_PROFILE", "foo")]
     [InlineData("HYPERSPACE_LOG", "zz")]
-    public async Task A_wrong_environment_variable_is_wrong_usage_and_named(string name, string value)
+    public async Task Invalid_environment_variable_is_a_usage_error_that_names_the_variable(string name, string value)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-usage-");
         var result = await Cli.RunAsync(
@@ -92,7 +92,7 @@ public class WrongUsageTests
     }
 
     [Fact]
-    public async Task Wrong_usage_is_json_when_json_is_asked_for()
+    public async Task Usage_error_is_printed_as_json_with_the_json_option()
     {
         var result = await Cli.RunAsync(null, "session", "begin", "--json");
         Assert.Equal(2, result.ExitCode);

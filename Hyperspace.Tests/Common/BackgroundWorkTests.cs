@@ -13,7 +13,7 @@ public sealed class BackgroundWorkTests : IDisposable
     public void Dispose() => _peer.Dispose();
 
     [Fact]
-    public void Work_is_listed_after_two_seconds_and_logged_after_ten_with_how_far_it_is()
+    public void Work_is_listed_after_two_seconds_and_logged_with_its_progress_after_ten()
     {
         var said = "";
         using (var work = BackgroundWork.Of(_peer).Begin("Indexing the documents of /docs", () => said, _time, _log.Add))

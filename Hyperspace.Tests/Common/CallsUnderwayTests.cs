@@ -8,7 +8,7 @@ public class CallsUnderwayTests
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public async Task A_peer_that_stops_lets_calls_end_and_takes_no_further_ones()
+    public async Task Stop_drains_in_flight_calls_and_rejects_new_ones()
     {
         var calls = new CallsUnderway();
         var (first, second) = (calls.TryBegin()!, calls.TryBegin()!);
@@ -22,7 +22,7 @@ public class CallsUnderwayTests
     }
 
     [Fact]
-    public async Task It_does_not_wait_for_ever()
+    public async Task Stop_times_out_if_a_call_does_not_finish()
     {
         var (calls, time) = (new CallsUnderway(), new FakeTimeProvider());
         using var call = calls.TryBegin();

@@ -19,10 +19,10 @@ public class KnownNamesTests
     [InlineData("", null)]
     [InlineData("x", null)]
     [InlineData("headers", null)]
-    public void The_name_that_was_meant_is_found(string given, string? meant) => Assert.Equal(meant, KnownNames.Nearest(given, Known));
+    public void Nearest_known_name_is_suggested(string given, string? meant) => Assert.Equal(meant, KnownNames.Nearest(given, Known));
 
     [Fact]
-    public void A_very_long_name_is_cut()
+    public void Very_long_name_is_truncated()
     {
         var said = KnownNames.Refuse([new string('x', 1_000_000)], Known, "parameter")!;
         Assert.InRange(said.Length, 1, 300);
@@ -30,5 +30,5 @@ public class KnownNamesTests
     }
 
     [Fact]
-    public void Known_names_are_taken() => Assert.Null(KnownNames.Refuse(["params", "toolId"], Known, "parameter"));
+    public void Known_names_are_accepted() => Assert.Null(KnownNames.Refuse(["params", "toolId"], Known, "parameter"));
 }

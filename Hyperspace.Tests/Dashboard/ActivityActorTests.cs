@@ -22,7 +22,7 @@ public class ActivityActorTests : PatientTestKit
     }
 
     [Fact]
-    public void A_client_that_watches_is_told_of_sales_and_of_peers()
+    public void Watching_client_receives_sale_and_connection_events()
     {
         var client = new Client(TestActor);
         _activity.Tell(new ActivityActor.Watch(client), TestActor);
@@ -39,7 +39,7 @@ public class ActivityActorTests : PatientTestKit
     }
 
     [Fact]
-    public void A_client_that_reads_slowly_gets_the_latest_and_how_many_were_left_out()
+    public void Slow_client_receives_the_latest_events_and_the_number_dropped()
     {
         var client = new Client(TestActor) { IsSlow = true };
         _activity.Tell(new ActivityActor.Watch(client), TestActor);

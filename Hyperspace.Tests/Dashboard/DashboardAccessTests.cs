@@ -12,7 +12,7 @@ public class DashboardAccessTests
     public DashboardAccessTests() => _access = With(1);
 
     [Fact]
-    public void A_code_works_once_and_for_two_minutes()
+    public void Code_is_single_use_and_expires_after_two_minutes()
     {
         var (first, end) = _access.NewCode();
         Assert.Equal(_time.GetUtcNow() + DashboardLimits.CodeLifetime, end);
@@ -26,7 +26,7 @@ public class DashboardAccessTests
     }
 
     [Fact]
-    public void Of_many_open_codes_the_latest_work()
+    public void Oldest_code_is_evicted_when_the_limit_is_exceeded()
     {
         var codes = Enumerable.Range(0, DashboardLimits.Codes + 1).Select(_ => _access.NewCode().Code).ToList();
         Assert.Null(_access.Enter(codes[0]));
@@ -34,7 +34,7 @@ public class DashboardAccessTests
     }
 
     [Fact]
-    public void A_session_ends_after_its_hours_or_with_the_process_that_has_the_secret()
+    public void Session_is_invalid_after_its_lifetime_or_with_a_different_secret()
     {
         var session = _access.Enter(_access.NewCode().Code)!;
         Assert.True(With(1).Opens(session.Cookie, session.PageKey));
@@ -45,7 +45,7 @@ public class DashboardAccessTests
     }
 
     [Fact]
-    public void A_cookie_opens_with_the_key_of_its_own_page_only_and_cannot_be_changed()
+    public void Cookie_requires_its_own_page_key_and_cannot_be_tampered_with()
     {
         var (mine, other) = (_access.Enter(_access.NewCode().Code)!, _access.Enter(_access.NewCode().Code)!);
         Assert.False(_access.Opens(mine.Cookie, other.PageKey));

@@ -14,7 +14,7 @@ public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixt
     public void Dispose() => _browser.Dispose();
 
     [Fact]
-    public async Task Without_a_session_the_page_says_how_to_get_one()
+    public async Task Request_without_a_session_gets_401_with_sign_in_instructions()
     {
         using var answer = await _browser.GetAsync("");
         Assert.Equal(HttpStatusCode.Unauthorized, answer.StatusCode);
@@ -27,7 +27,7 @@ public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixt
     }
 
     [Fact]
-    public async Task A_link_opens_the_page_once()
+    public async Task Sign_in_link_works_only_once()
     {
         var code = await CodeAsync();
         using (var foreign = await EnterAsync(code, "http://127.0.0.1:1"))
@@ -48,7 +48,7 @@ public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixt
     }
 
     [Fact]
-    public async Task The_socket_takes_a_session_of_this_origin_with_the_key_of_its_page()
+    public async Task WebSocket_requires_the_session_cookie_the_same_origin_and_the_page_key()
     {
         using var entered = await EnterAsync(await CodeAsync(), Origin);
         var (cookie, key) = (entered.Headers.GetValues("Set-Cookie").Single().Split(';')[0], await entered.Content.ReadAsStringAsync());
@@ -67,7 +67,7 @@ public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixt
     }
 
     [Fact]
-    public async Task Files_that_never_change_are_kept_by_browsers_and_others_are_not_there()
+    public async Task Immutable_assets_are_cacheable_and_other_files_are_not_found()
     {
         using var locked = await _browser.GetAsync("");
         var page = await locked.Content.ReadAsStringAsync();

@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Doctor;
 public sealed class DoctorVerbTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Fact]
-    public async Task A_running_peer_without_others_is_warned_of_and_status_counts_it()
+    public async Task Isolated_peer_gets_a_warning_that_status_counts()
     {
         var told = await Cli.RunAsync(null, "doctor", "--data", peer.DataDirectory);
         Assert.True(told.ExitCode == 0, told.Output + told.Errors);
@@ -19,7 +19,7 @@ public sealed class DoctorVerbTests(PeerProcessFixture peer) : IClassFixture<Pee
     }
 
     [Fact]
-    public async Task A_peer_that_does_not_run_ends_with_1_and_its_findings_are_json_when_asked_for()
+    public async Task Stopped_peer_exits_with_code_1_and_prints_findings_as_json()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-doctor-");
         var told = await Cli.RunAsync(null, "doctor", "--json", "--data", directory.FullName, "--api-port", "0", "--listen", "nowhere");

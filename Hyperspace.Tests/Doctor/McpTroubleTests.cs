@@ -16,7 +16,7 @@ public sealed class McpTroubleTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _servers.DisposeAsync();
 
     [Fact]
-    public async Task A_token_that_expires_while_the_server_is_connected_is_named_and_not_told()
+    public async Task Token_that_expires_while_connected_is_reported_without_its_value()
     {
         await using var site = await LoopbackSite.StartAsync(s => s.MapPost("/mcp", ServeAsync));
         var spec = new McpServerSpec(site.Urls.First() + "/mcp", [], new Dictionary<string, string>())
@@ -33,7 +33,7 @@ public sealed class McpTroubleTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_command_that_does_not_start_is_named()
+    public async Task Server_command_that_fails_to_start_is_reported()
     {
         var spec = new McpServerSpec("stdio:///no/such/command", [], new Dictionary<string, string>());
         _servers.Add(spec);

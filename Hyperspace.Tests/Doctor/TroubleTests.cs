@@ -34,7 +34,7 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_peer_that_does_not_run_is_named_with_how_to_start_it()
+    public async Task Stopped_peer_is_reported_with_the_start_command()
     {
         var finding = Assert.Single(await LookAsync(Options()));
         Assert.Equal($"No peer is running on {_directory.FullName}.", finding.Problem);
@@ -42,7 +42,7 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_clock_that_is_off_by_an_hour_is_told_by_the_clocks_of_others()
+    public async Task Clock_skew_of_an_hour_is_detected_from_other_peers()
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow() + TimeSpan.FromMinutes(60.5));
         var finding = await FindAsync("clock", Options(await OtherAsync(clock)));
@@ -51,7 +51,7 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_bootstrap_peer_that_does_not_run_is_told_from_one_with_another_name_and_from_another_program()
+    public async Task Bootstrap_finding_distinguishes_a_closed_port_a_wrong_peer_id_and_another_service()
     {
         var peer = PeerIdOf(9);
         var dead = await FindAsync("bootstrap", Options(At(FreePort(), peer)));
@@ -75,7 +75,7 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_port_that_is_in_use_is_named_with_the_program_that_has_it()
+    public async Task Port_in_use_is_reported_with_the_owning_process()
     {
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
@@ -92,14 +92,14 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_database_that_does_not_answer_is_named()
+    public async Task Unreachable_database_is_reported()
     {
         var database = new DatabaseOptions(Clusters.LocalPostgres.Parse($"postgres://127.0.0.1:{FreePort()}/peer"));
         Assert.Contains("Cannot connect to the database", (await FindAsync("database", Options() with { Database = database })).Problem, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_full_disk_is_broken_and_one_that_is_nearly_full_is_a_warning()
+    public async Task Full_disk_is_an_error_and_a_nearly_full_disk_is_a_warning()
     {
         var full = (await LookAsync(Options(), free: 3 << 20)).Single(f => f.Part == "disk");
         Assert.Equal(("broken", true), (full.Severity, full.Problem.Contains("is full (3 MiB free)", StringComparison.Ordinal)));
@@ -107,7 +107,7 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_damaged_journal_a_lost_key_and_a_key_that_others_can_read_are_named()
+    public async Task Corrupt_journal_missing_key_and_world_readable_key_are_reported()
     {
         var journal = Path.Combine(_directory.FullName, "journal.db");
         await File.WriteAllTextAsync(journal, new string('x', 8192));
@@ -131,7 +131,7 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_data_directory_that_cannot_be_written_or_was_never_used_is_named()
+    public async Task Unwritable_or_unused_data_directory_is_reported()
     {
         var file = Path.Combine(_directory.FullName, "peer");
         await File.WriteAllTextAsync(file, "");
@@ -143,14 +143,14 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_peer_that_holds_the_directory_and_gives_no_answer_is_told_from_one_that_does_not_run()
+    public async Task Unresponsive_peer_that_holds_the_lock_is_distinguished_from_a_stopped_peer()
     {
         using var held = DataDirectoryLock.Take(_directory.FullName);
         Assert.Contains($"has locked {_directory.FullName} but is not responding", Assert.Single(await LookAsync(Options())).Problem, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_setting_that_cannot_be_meant_is_named()
+    public async Task Invalid_setting_is_reported()
     {
         var findings = (
             await new StoppedPeerDiagnosis(
@@ -163,7 +163,7 @@ public sealed class TroubleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_is_down_or_serves_another_chain_is_named_without_its_address()
+    public async Task Unreachable_or_wrong_chain_node_is_reported_without_its_url()
     {
         await using var site = await LoopbackSite.StartAsync(s => s.MapPost("/secret-key", async (HttpRequest request) =>
             {

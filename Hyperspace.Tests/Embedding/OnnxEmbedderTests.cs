@@ -31,7 +31,7 @@ public class OnnxEmbedderTests
     ];
 
     [Fact]
-    public async Task A_text_is_the_mean_of_its_own_tokens_whatever_stands_beside_it()
+    public async Task Embedding_is_the_mean_of_the_token_vectors_regardless_of_other_texts_in_the_batch()
     {
         using var tiny = new TinyOnnxModel(Table);
         using var embedder = new OnnxEmbedder(tiny.Model);
@@ -45,7 +45,7 @@ public class OnnxEmbedderTests
     }
 
     [Fact]
-    public async Task What_is_beyond_the_most_tokens_is_not_read()
+    public async Task Tokens_beyond_the_maximum_are_ignored()
     {
         using var tiny = new TinyOnnxModel(Table);
         using var embedder = new OnnxEmbedder(tiny.Model);
@@ -55,7 +55,7 @@ public class OnnxEmbedderTests
     }
 
     [Fact]
-    public async Task A_vector_that_the_model_gives_for_the_whole_text_is_taken_as_it_is()
+    public async Task Pooled_model_output_is_used_unchanged()
     {
         using var tiny = new TinyOnnxModel(Table, perText: true, inputs: ["input_ids", "token_type_ids", "attention_mask"]);
         using var embedder = new OnnxEmbedder(tiny.Model);
@@ -64,7 +64,7 @@ public class OnnxEmbedderTests
     }
 
     [Fact]
-    public async Task A_model_that_asks_for_something_else_is_refused_in_words()
+    public async Task Model_with_an_unsupported_input_fails_with_an_error_that_names_the_input()
     {
         using var tiny = new TinyOnnxModel(Table, inputs: ["input_ids", "pixel_values"]);
         using var embedder = new OnnxEmbedder(tiny.Model);
@@ -73,7 +73,7 @@ public class OnnxEmbedderTests
     }
 
     [Fact]
-    public async Task Disposed_while_it_runs_it_ends_without_harm_and_gives_nothing_more()
+    public async Task Dispose_cancels_in_flight_and_later_requests()
     {
         using var tiny = new TinyOnnxModel(Table);
         var embedder = new OnnxEmbedder(tiny.Model);
@@ -86,7 +86,7 @@ public class OnnxEmbedderTests
     }
 
     [Fact]
-    public async Task The_search_finds_what_shares_no_word()
+    public async Task Search_finds_a_tool_that_shares_no_word_with_the_query()
     {
         using var tiny = new TinyOnnxModel(Table);
         var mesh = new MatrixMesh();
@@ -98,7 +98,7 @@ public class OnnxEmbedderTests
     }
 
     [Fact]
-    public async Task With_a_broken_model_the_other_legs_go_on()
+    public async Task Search_falls_back_to_the_other_rankers_when_the_model_is_corrupt()
     {
         using var tiny = new TinyOnnxModel(Table);
         await File.WriteAllTextAsync(tiny.Model.PathOf(OnnxModel.ModelFile), "no model");
@@ -112,7 +112,7 @@ public class OnnxEmbedderTests
     }
 
     [Fact]
-    public void A_path_that_is_no_such_library_is_said_with_what_to_do()
+    public void Invalid_library_path_is_reported_with_the_environment_variable_name()
     {
         using var tiny = new TinyOnnxModel(Table);
         foreach (var path in new[] { "/nowhere/libonnxruntime.so", tiny.Model.PathOf(OnnxModel.VocabularyFile) })
@@ -123,7 +123,7 @@ public class OnnxEmbedderTests
     }
 
     [Fact]
-    public void Vectors_of_another_model_in_the_same_folder_are_not_taken_for_this_ones()
+    public void Vector_cache_name_changes_when_the_model_file_changes()
     {
         using var tiny = new TinyOnnxModel(Table);
         var before = tiny.Model.NameOfVectors();

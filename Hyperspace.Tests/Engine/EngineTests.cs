@@ -20,7 +20,7 @@ public class EngineTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_engine_is_up_and_answers_a_persistent_entity_in_moments(bool hasCluster)
+    public async Task Engine_starts_quickly_and_a_persistent_entity_responds(bool hasCluster)
     {
         var clock = Stopwatch.StartNew();
         await using var engine = await EngineFixture.StartAsync(WithCounters, options: options =>
@@ -49,7 +49,7 @@ public class EngineTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task What_comes_for_an_entity_while_it_stops_is_for_the_next_one_of_its_id()
+    public async Task Messages_for_a_passivating_entity_are_delivered_to_its_next_incarnation()
     {
         await using var engine = await EngineFixture.StartAsync(WithCounters);
         var counters = engine.Get<Counters>();
@@ -61,7 +61,7 @@ public class EngineTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task All_that_actors_share_is_closed_after_them_and_before_the_engine_has_stopped()
+    public async Task Shared_resources_are_closed_after_the_actors_stop_and_before_shutdown_completes()
     {
         await using var engine = await EngineFixture.StartAsync(WithCounters);
         var system = engine.System;
@@ -83,7 +83,7 @@ public class EngineTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Entities_have_done_what_they_were_told_when_the_engine_has_stopped()
+    public async Task Entities_process_their_queued_messages_before_shutdown_completes()
     {
         await using var engine = await EngineFixture.StartAsync(WithCounters);
         for (var i = 0; i < 50; i++)
@@ -98,7 +98,7 @@ public class EngineTests(ITestOutputHelper output)
     [Theory]
     [InlineData("a", "journal.db", Journals.Default, Synchronous.Normal)]
     [InlineData("money", "payments.db", Journals.Payments, Synchronous.Full)]
-    public async Task Each_journal_has_a_file_of_its_own_in_wal_mode_and_only_money_is_synced_in_full(
+    public async Task Each_journal_has_its_own_wal_file_and_only_payments_use_full_sync(
         string id,
         string file,
         string plugin,
@@ -117,7 +117,7 @@ public class EngineTests(ITestOutputHelper output)
 
     /// <summary>Versions before ADR-0049 used Akka.Persistence.Sql. The tables and rows are copied from a file that such a version wrote.</summary>
     [Fact]
-    public async Task A_journal_of_an_earlier_version_goes_on_where_it_ended()
+    public async Task Legacy_journal_continues_from_its_last_sequence_number()
     {
         const string Earlier = """
             CREATE TABLE [journal]
@@ -157,7 +157,7 @@ public class EngineTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Journals_are_readable_by_their_owner_only_also_those_that_were_made_otherwise()
+    public async Task New_and_existing_journal_files_are_made_owner_only()
     {
         if (OperatingSystem.IsWindows())
         {

@@ -15,7 +15,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     [Theory]
     [InlineData(Journals.Default)]
     [InlineData(Journals.Payments)]
-    public async Task A_snapshot_replaces_the_ones_before_it_and_its_events_where_nobody_reads_those(string journal)
+    public async Task Snapshot_deletes_older_snapshots_and_events_when_events_are_not_retained(string journal)
     {
         var notes = Start("notes", journal, keepsEvents: false);
         Write(notes, "1", "2", "3", "4", "5", "6", "7");
@@ -26,7 +26,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     }
 
     [Fact]
-    public async Task Events_stay_unless_the_actor_says_that_nobody_reads_them()
+    public async Task Events_are_retained_unless_the_actor_opts_out()
     {
         var notes = Start("kept", Journals.Payments);
         Write(notes, "1", "2", "3", "4", "5", "6", "7");
@@ -36,7 +36,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     }
 
     [Fact]
-    public async Task A_snapshot_that_is_not_saved_replaces_nothing_and_is_logged()
+    public async Task Failed_snapshot_is_logged_and_deletes_nothing()
     {
         var notes = Start("notes", Journals.Default, keepsEvents: false);
         Write(notes, "1", "2", "3");
@@ -47,7 +47,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     }
 
     [Fact]
-    public void What_cannot_be_deleted_is_logged_and_the_actor_goes_on()
+    public void Failed_deletion_is_logged_and_the_actor_continues()
     {
         var notes = Start("stuck", Journals.Default, keepsEvents: false);
         EventFilter
@@ -57,7 +57,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     }
 
     [Fact]
-    public void When_the_journal_refuses_an_event_its_sender_is_told_in_the_actors_words_and_the_actor_goes_on()
+    public void Rejected_event_returns_the_actors_refusal_and_the_actor_continues()
     {
         var notes = Start("notes", Journals.Default);
         notes.Tell(new Note("rejected"), TestActor);
@@ -67,7 +67,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     }
 
     [Fact]
-    public async Task When_the_journal_fails_the_sender_is_told_in_the_actors_words_and_the_actor_stops()
+    public async Task Journal_failure_returns_the_actors_refusal_and_stops_the_actor()
     {
         var notes = Watch(Start("notes", Journals.Default));
         Write(notes, "1");
@@ -78,7 +78,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     }
 
     [Fact]
-    public void Who_asked_is_told_and_not_the_sender_when_they_are_not_the_same()
+    public void Refusal_goes_to_the_reply_to_actor_instead_of_the_sender()
     {
         var (replyTo, notes) = (CreateTestProbe(), Start("notes", Journals.Default));
         notes.Tell(new NotesFor(replyTo, ["rejected"]), TestActor);
@@ -96,7 +96,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
     }
 
     [Fact]
-    public void Of_events_that_are_one_write_all_happen_or_none_and_who_asked_is_told_once()
+    public void Batch_of_events_is_atomic_and_the_caller_gets_one_reply()
     {
         var (replyTo, notes) = (CreateTestProbe(), Start("notes", Journals.Default));
         notes.Tell(new NotesFor(replyTo, ["1", "rejected", "2"]), TestActor);

@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Engine;
 public class PeerFormatsTests
 {
     [Fact]
-    public void Every_format_of_a_journal_is_among_those_that_a_successor_must_read()
+    public void Every_journal_format_is_listed_as_required_for_a_new_leader()
     {
         var formats = typeof(PeerFormats)
             .Assembly.GetTypes()

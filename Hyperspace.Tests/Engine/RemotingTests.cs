@@ -19,7 +19,7 @@ public class RemotingTests
     private static readonly TimeSpan StrangersTimeout = TimeSpan.FromSeconds(3);
 
     [ThoroughFact]
-    public async Task The_only_process_of_a_peer_opens_no_port_but_for_its_network_and_its_api()
+    public async Task Single_process_peer_listens_only_on_its_libp2p_and_api_ports()
     {
         if (!OperatingSystem.IsLinux())
         {
@@ -43,14 +43,14 @@ public class RemotingTests
     }
 
     [Fact]
-    public async Task The_only_process_of_a_peer_has_actors_that_no_other_can_address()
+    public async Task Single_process_peer_has_no_remotely_addressable_actors()
     {
         await using var engine = await EngineFixture.StartAsync(_ => { });
         Assert.True(((ExtendedActorSystem)engine.System).Provider.DefaultAddress.HasLocalScope);
     }
 
     [Fact]
-    public async Task Where_a_peer_listens_for_its_other_processes_only_those_with_its_certificate_can_resolve_or_tell()
+    public async Task Cluster_port_accepts_only_processes_with_the_peers_certificate()
     {
         await using var engine = await EngineFixture.StartAsync(_ => { }, options: options => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) });
         var received = new ConcurrentQueue<string>();
@@ -94,7 +94,7 @@ public class RemotingTests
     }
 
     [Fact]
-    public async Task A_process_goes_on_when_one_that_it_dials_is_not_of_its_peer()
+    public async Task Process_keeps_running_after_dialing_a_process_of_another_peer()
     {
         static PeerOptions Listening(PeerOptions options) => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) };
         await using var engine = await EngineFixture.StartAsync(_ => { }, options: Listening);
@@ -105,7 +105,7 @@ public class RemotingTests
     }
 
     [Fact]
-    public void The_certificate_is_kept_and_readable_by_its_owner_only()
+    public void Certificate_is_persisted_and_owner_only()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-certificate-");
         try

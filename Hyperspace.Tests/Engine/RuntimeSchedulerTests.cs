@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Engine;
 public class RuntimeSchedulerTests
 {
     [Fact]
-    public async Task What_is_scheduled_comes_once_or_again_and_again_until_it_is_canceled()
+    public async Task Scheduled_action_runs_once_or_repeats_until_canceled()
     {
         await using var engine = await EngineFixture.StartAsync(_ => { });
         var scheduler = engine.System.Scheduler;
@@ -43,7 +43,7 @@ public class RuntimeSchedulerTests
     }
 
     [Fact]
-    public async Task After_the_end_of_the_system_nothing_can_be_scheduled()
+    public async Task Scheduling_fails_after_the_actor_system_terminates()
     {
         await using var engine = await EngineFixture.StartAsync(_ => { });
         var scheduler = engine.System.Scheduler;

@@ -24,7 +24,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
 
     [Theory]
     [MemberData(nameof(Records))]
-    public void Every_record_that_may_cross_comes_back_as_it_was(string name)
+    public void Every_known_type_round_trips(string name)
     {
         var type = KnownTypes.All.Single(known => known.FullName == name);
         for (var seed = 1; seed <= 3; seed++)
@@ -37,7 +37,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     }
 
     [Fact]
-    public void Messages_of_the_wire_come_back_in_lists_too()
+    public void Protobuf_messages_in_lists_round_trip()
     {
         var result = new InvocationResult(true, "", null, null, TimeSpan.Zero, Amount.MicroUsdc(0), null)
         {
@@ -47,7 +47,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     }
 
     [Fact]
-    public void The_set_is_the_actors_protocol_and_not_the_wire()
+    public void Known_records_include_actor_messages_and_exclude_wire_messages()
     {
         Assert.Contains(typeof(SessionCommands.Reserve), KnownTypes.Records);
         Assert.Contains(typeof(Amount), KnownTypes.Records);
@@ -56,7 +56,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     }
 
     [Fact]
-    public void Nothing_else_is_written()
+    public void Unknown_types_are_not_serialized()
     {
         Assert.Throws<SerializationException>(() => _serializer.ToBinary(new Uri("http://localhost")));
         Assert.Throws<SerializationException>(() => _serializer.ToBinary("text"));
@@ -68,7 +68,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     [InlineData(typeof(Uri))]
     [InlineData(typeof(List<string>))]
     [InlineData(typeof(Stranger))]
-    public void Nothing_else_is_read(Type type)
+    public void Unknown_types_are_not_deserialized(Type type)
     {
         object stranger =
             type == typeof(FileInfo) ? new FileInfo("x")
@@ -80,7 +80,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     }
 
     [Fact]
-    public void Random_and_damaged_bytes_are_a_serialization_error_or_a_message()
+    public void Random_and_corrupt_bytes_yield_a_known_type_or_a_serialization_exception()
     {
         var random = new Random(7);
         var good = _serializer.ToBinary(Sample(typeof(SessionView), 2));
@@ -110,7 +110,7 @@ public sealed class SerializationTests(SerializationTests.Shared shared) : IClas
     }
 
     [Fact]
-    public async Task In_the_engine_messages_go_through_hyperion_and_strangers_through_nothing()
+    public async Task Engine_serializes_known_types_with_hyperion_and_rejects_other_types()
     {
         await using var engine = await EngineFixture.StartAsync(_ => { }, options: options => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) });
         var serialization = engine.System.Serialization;

@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Engine;
 public class SupervisionTests
 {
     [Fact]
-    public async Task An_actor_that_fails_at_each_start_gets_pauses_and_is_started_again_after_them()
+    public async Task Actor_that_fails_on_every_start_is_restarted_with_backoff()
     {
         await using var engine = await EngineFixture.StartAsync(_ => { });
         var starts = 0;

@@ -30,7 +30,7 @@ public class NethereumTypedDataTests
     [InlineData(VoucherDomain.Native, "0")]
     [InlineData(VoucherDomain.Native, "1000000")]
     [InlineData(VoucherDomain.TempoStream, "340282366920938463463374607431768211455")]
-    public void It_recovers_the_signer_of_a_voucher(string domain, string cumulative)
+    public void Nethereum_recovers_the_signer_of_a_voucher(string domain, string cumulative)
     {
         var channel = Keccak256.Hash("a channel"u8);
         var digest = new VoucherDomain(domain, 8453, Contract).Digest(channel, UInt128.Parse(cumulative, CultureInfo.InvariantCulture));
@@ -41,7 +41,7 @@ public class NethereumTypedDataTests
     [Theory]
     [InlineData("TransferWithAuthorization")]
     [InlineData("ReceiveWithAuthorization")]
-    public void It_recovers_the_signer_of_an_authorization_of_EIP_3009(string type)
+    public void Nethereum_recovers_the_signer_of_an_EIP_3009_authorization(string type)
     {
         var nonce = Keccak256.Hash("once"u8);
         var transfer = new TransferAuthorization(Hex.Parse(Signer), Contract, 1_000_000, 5, 1_900_000_000, nonce);
@@ -63,7 +63,7 @@ public class NethereumTypedDataTests
     }
 
     [Fact]
-    public void It_recovers_the_wallet_of_an_identity_binding()
+    public void Nethereum_recovers_the_wallet_of_an_identity_binding()
     {
         using var keys = KeyPair.Generate();
         var binding = IdentityBindings.Create(keys, Secp256k1Wallet.FromPrivateKey(Key), DateTimeOffset.FromUnixTimeMilliseconds(1_900_000_000_000));
@@ -76,7 +76,7 @@ public class NethereumTypedDataTests
     }
 
     [ThoroughFact]
-    public async Task Of_the_1025_public_vectors_it_hashes_943_all_as_ethers_and_we_do_and_throws_for_the_others()
+    public async Task Nethereum_matches_ethers_on_943_of_1025_public_vectors_and_throws_on_the_rest()
     {
         var missing = await NpmFolder.InstallAsync("evm-vectors");
         Skip.If(missing is not null, missing);

@@ -17,11 +17,11 @@ public class Secp256k1Tests
     [Theory]
     [InlineData("", "c5d2460186f7233c927e7db2dcc703c0e500b653ca82273b7bfad8045d85a470")]
     [InlineData("abc", "4e03657aea45a94fc7d47ba826c8d667c0d1e6e33a64a036ec44f58fa12d6c45")]
-    public void Keccak_is_the_one_from_before_the_standard(string text, string hash) =>
+    public void Keccak_uses_the_original_padding_instead_of_sha3(string text, string hash) =>
         Assert.Equal(hash, Convert.ToHexStringLower(Keccak256.Hash(System.Text.Encoding.ASCII.GetBytes(text))));
 
     [SkippableFact]
-    public void This_machine_has_libsecp256k1_and_it_is_preferred()
+    public void Libsecp256k1_is_preferred_when_installed()
     {
         Skip.If(Secp256k1.Available.Count == 1, "libsecp256k1 with its recovery module is not installed (Debian: libsecp256k1-1): only NBitcoin is tested.");
         Assert.Equal(["libsecp256k1", "NBitcoin"], Secp256k1.Available.Select(l => l.Name));
@@ -29,7 +29,7 @@ public class Secp256k1Tests
     }
 
     [Fact]
-    public void The_environment_can_force_a_library_that_is_there()
+    public void Environment_variable_can_select_only_an_available_library()
     {
         Assert.Equal("NBitcoin", Secp256k1.Choose("nbitcoin").Name);
         Assert.Contains("'openssl'", Assert.Throws<InvalidDataException>(() => Secp256k1.Choose("openssl")).Message, StringComparison.Ordinal);
@@ -38,11 +38,11 @@ public class Secp256k1Tests
     [Theory]
     [InlineData("4646464646464646464646464646464646464646464646464646464646464646", "9d8a62f656a8d1615c1294fd71e9cfb3e4855a4f")]
     [InlineData("0000000000000000000000000000000000000000000000000000000000000001", "7e5f4552091a69125d5dfcb7b8c2659029395bdf")]
-    public void Addresses_are_those_that_EIP_155_and_everyone_else_give(string key, string address) =>
+    public void Addresses_match_the_EIP_155_and_well_known_vectors(string key, string address) =>
         OnEach(library => Assert.Equal(address, Convert.ToHexStringLower(library.AddressOf(Convert.FromHexString(key)))));
 
     [Property(MaxTest = 50)]
-    public void What_a_key_signs_recovers_to_its_address(byte[] seed) =>
+    public void Signature_recovers_to_the_signers_address(byte[] seed) =>
         OnEach(library =>
         {
             var (key, digest) = (SHA256.HashData(seed), Keccak256.Hash(seed));
@@ -54,7 +54,7 @@ public class Secp256k1Tests
         });
 
     [Property(MaxTest = 200)]
-    public void The_libraries_sign_the_same_bytes_and_agree_on_every_mutation(byte[] seed, ushort at, byte bits)
+    public void Libraries_produce_identical_signatures_and_agree_on_mutated_ones(byte[] seed, ushort at, byte bits)
     {
         var (key, digest) = (SHA256.HashData(seed), SHA256.HashData([.. seed, 1]));
         var signature = Secp256k1.Available[0].Sign(key, digest);
@@ -71,7 +71,7 @@ public class Secp256k1Tests
     }
 
     [Property(MaxTest = 20)]
-    public void Nethereum_signs_the_same_bytes_and_reads_ours(byte[] seed)
+    public void Nethereum_produces_identical_signatures_and_recovers_the_signer(byte[] seed)
     {
         var (key, digest) = (SHA256.HashData(seed), Keccak256.Hash(seed));
         var theirs = new EthECKey(key, isPrivate: true);
@@ -88,7 +88,7 @@ public class Secp256k1Tests
     [InlineData("0000000000000000000000000000000000000000000000000000000000000000")]
     [InlineData(Order)]
     [InlineData("ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff")]
-    public void The_libraries_agree_on_digests_that_are_zero_or_not_below_the_order(string hex)
+    public void Libraries_agree_on_digests_that_are_zero_or_at_least_the_curve_order(string hex)
     {
         var digest = Convert.FromHexString(hex);
         var signature = Secp256k1.Available[^1].Sign(Key, digest);
@@ -100,7 +100,7 @@ public class Secp256k1Tests
     }
 
     [Fact]
-    public void Threads_share_a_library() =>
+    public void Library_is_thread_safe() =>
         OnEach(library =>
         {
             var expected = Enumerable.Range(0, 64).Select(i => library.Sign(Key, Keccak256.Hash([(byte)i]))).ToList();
@@ -123,7 +123,7 @@ public class Secp256k1Tests
         });
 
     [Fact]
-    public void The_twin_with_the_high_s_is_refused() =>
+    public void High_s_signature_is_rejected() =>
         OnEach(library =>
         {
             var signature = library.Sign(Key, Digest);
@@ -132,7 +132,7 @@ public class Secp256k1Tests
         });
 
     [Fact]
-    public void The_limit_of_s_is_half_the_order_exactly() =>
+    public void Maximum_s_is_exactly_half_the_curve_order() =>
         OnEach(library =>
         {
             var signature = library.Sign(Key, Digest);
@@ -148,7 +148,7 @@ public class Secp256k1Tests
     [InlineData(29)]
     [InlineData(30)]
     [InlineData(255)]
-    public void Another_v_is_refused(byte v) =>
+    public void Signature_with_an_invalid_v_is_rejected(byte v) =>
         OnEach(library =>
         {
             var signature = library.Sign(Key, Digest);
@@ -160,14 +160,14 @@ public class Secp256k1Tests
     [InlineData(0)]
     [InlineData(64)]
     [InlineData(66)]
-    public void Another_length_is_refused(int length) =>
+    public void Signature_with_an_invalid_length_is_rejected(int length) =>
         OnEach(library => Assert.Null(library.RecoverAddress(Digest, library.Sign(Key, Digest).Concat(new byte[2]).Take(length).ToArray())));
 
     [Theory]
     [InlineData("0000000000000000000000000000000000000000000000000000000000000000")]
     [InlineData(Order)]
     [InlineData("ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff")]
-    public void An_r_outside_the_group_is_refused_and_so_is_such_a_key(string scalar) =>
+    public void Out_of_range_scalar_is_rejected_as_r_and_as_a_private_key(string scalar) =>
         OnEach(library =>
         {
             var signature = library.Sign(Key, Digest);
@@ -178,7 +178,7 @@ public class Secp256k1Tests
         });
 
     [Fact]
-    public void An_r_that_is_no_point_is_refused() =>
+    public void Signature_whose_r_is_not_on_the_curve_is_rejected() =>
         OnEach(library =>
         {
             // No point on y² = x³ + 7 has x = 5.
@@ -189,7 +189,7 @@ public class Secp256k1Tests
         });
 
     [Property]
-    public void Random_signatures_are_refused_or_recover_someone_else(byte[] noise)
+    public void Random_signature_is_rejected_or_recovers_a_different_address(byte[] noise)
     {
         var signature = SHA512.HashData(noise).Append((byte)27).ToArray();
         signature[32] &= 0x3f;

@@ -18,7 +18,7 @@ public class TransferAuthorizationTests
     );
 
     [Fact]
-    public void Its_digest_is_that_of_the_typed_data_of_EIP_3009()
+    public void Digest_matches_the_EIP_3009_typed_data()
     {
         var types = new TypedData(
             new Dictionary<string, IReadOnlyList<TypedDataField>>
@@ -51,7 +51,7 @@ public class TransferAuthorizationTests
     }
 
     [Fact]
-    public void Only_its_owner_signs_it_and_only_as_it_stands()
+    public void Signature_is_invalid_if_any_field_or_the_domain_changes()
     {
         var signature = Secp256k1.Library.Sign(Key, Transfer.Digest(Domain));
         Assert.True(Transfer.IsSigned(Domain, signature));

@@ -17,7 +17,7 @@ public class TypedDataTests
     );
 
     [Fact]
-    public void The_mail_example_has_the_digest_and_signature_that_the_EIP_gives()
+    public void Mail_example_matches_the_digest_and_signature_in_the_EIP()
     {
         var digest = Mail.Digest(
             new TypedDataDomain("Ether Mail", "1", 1, Contract).Separator(),
@@ -40,7 +40,7 @@ public class TypedDataTests
     }
 
     [Fact]
-    public void The_type_of_a_struct_names_the_structs_it_refers_to_once_and_sorted()
+    public void Encoded_type_lists_referenced_structs_once_in_sorted_order()
     {
         Assert.Equal("Mail(Person from,Person to,string contents)Person(string name,address wallet)", Mail.EncodeType("Mail"));
         var nested = new TypedData(
@@ -50,7 +50,7 @@ public class TypedDataTests
     }
 
     [Fact]
-    public void Data_that_contains_itself_is_refused_and_a_type_that_does_is_not()
+    public void Cyclic_value_is_rejected_but_a_recursive_type_is_accepted()
     {
         var tree = new TypedData(new Dictionary<string, IReadOnlyList<TypedDataField>> { ["Node"] = [new("v", "uint8"), new("kids", "Node[]")] });
         Assert.Equal("Node(uint8 v,Node[] kids)", tree.EncodeType("Node"));
@@ -63,7 +63,7 @@ public class TypedDataTests
     }
 
     [Fact]
-    public void A_chain_of_ten_thousand_types_is_no_danger()
+    public void Chain_of_ten_thousand_types_does_not_overflow_the_stack()
     {
         var types = Enumerable.Range(0, 10_000).ToDictionary(i => $"T{i}", i => (IReadOnlyList<TypedDataField>)[new("x", $"T{(i + 1) % 10_000}[]")]);
         Assert.Equal(32, new TypedData(types).HashStruct("T0", new Dictionary<string, object> { ["x"] = Array.Empty<object>() }).Length);
@@ -80,7 +80,7 @@ public class TypedDataTests
     [InlineData("money", "1")]
     [InlineData("string", "1")]
     [InlineData("uint8[]", "1")]
-    public void A_value_that_does_not_fit_its_type_is_a_format_error(string type, string value)
+    public void Value_that_does_not_match_its_type_throws_a_format_exception(string type, string value)
     {
         Assert.Throws<FormatException>(() => Of(type).HashStruct("T", new Dictionary<string, object> { ["x"] = BigInteger.Parse(value) }));
         Assert.Throws<FormatException>(() => Of(type).HashStruct("T", new Dictionary<string, object>()));
@@ -96,14 +96,14 @@ public class TypedDataTests
     )]
     [InlineData("uint16", "256", "0000000000000000000000000000000000000000000000000000000000000100")]
     [InlineData("uint8", "0", "0000000000000000000000000000000000000000000000000000000000000000")]
-    public void Integers_are_words_in_twos_complement(string type, string value, string word)
+    public void Integers_are_encoded_as_twos_complement_words(string type, string value, string word)
     {
         var expected = Keccak256.Hash([.. Keccak256.Hash(System.Text.Encoding.UTF8.GetBytes($"T({type} x)")), .. Convert.FromHexString(word)]);
         Assert.Equal(expected, Of(type).HashStruct("T", new Dictionary<string, object> { ["x"] = BigInteger.Parse(value) }));
     }
 
     [Fact]
-    public void An_array_of_fixed_length_takes_that_many_items()
+    public void Fixed_length_array_requires_the_exact_number_of_items()
     {
         var data = Of("uint8[2]");
         data.HashStruct("T", new Dictionary<string, object> { ["x"] = new object[] { 1UL, 2UL } });

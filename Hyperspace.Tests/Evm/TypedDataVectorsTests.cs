@@ -14,7 +14,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
-    public async Task All_1025_public_vectors_have_the_digest_that_ethers_gives_and_both_libraries_agree()
+    public async Task All_1025_public_vectors_match_ethers_with_both_libraries()
     {
         var missing = await NpmFolder.InstallAsync("evm-vectors");
         Skip.If(missing is not null, missing);
@@ -62,7 +62,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     [Theory]
     [InlineData("""{"vectors":[],"mustRejct":[]}""", "'mustReject'")]
     [InlineData("""{"vectors":[],"source":"ethers"}""", null)]
-    public void Rows_under_a_misspelled_name_do_not_pass_unseen(string text, string? named)
+    public void Misspelled_section_name_is_rejected(string text, string? named)
     {
         using var file = JsonDocument.Parse(text);
         var thrown = Record.Exception(() => TypedDataVectors.Check(file.RootElement));
@@ -70,7 +70,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     }
 
     [Fact]
-    public void Malleable_signatures_are_told_from_strict_ones()
+    public void Malleable_signatures_are_distinguished_from_strict_signatures()
     {
         var (key, digest) = (Keccak256.Hash("cow"u8), Keccak256.Hash("a message"u8));
         var signature = Secp256k1.Library.Sign(key, digest);
@@ -160,7 +160,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     [InlineData("T[]", "[null]")]
     [InlineData("T[]", "null")]
     [InlineData("", "\"1\"")]
-    public void What_does_not_fit_its_type_is_refused(string type, string value) =>
+    public void Value_that_does_not_match_its_type_is_rejected(string type, string value) =>
         MustBeRefused($$$"""{"domain":{"name":"d"},"types":{"T":[{"name":"x","type":"{{{type}}}"}]},"primaryType":"T","message":{"x":{{{value}}}}}""");
 
     [Theory]
@@ -187,7 +187,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     [InlineData("""{"domain":{"name":"d"},"types":{"T":[{"name":"x","type":"bool"}]},"primaryType":"T","message":[true]}""")]
     [InlineData("""{"domain":{"name":"d"},"types":{"T":[{"name":"x"}]},"primaryType":"T","message":{"x":true}}""")]
     [InlineData("""{"types":{"T":[]},"primaryType":"T","message":{}}""")]
-    public void What_is_not_whole_or_not_unambiguous_is_refused(string data) => MustBeRefused(data);
+    public void Incomplete_or_ambiguous_typed_data_is_rejected(string data) => MustBeRefused(data);
 
     /// <summary>Valid boundary cases next to the rejected values.</summary>
     [Theory]
@@ -205,7 +205,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     [InlineData("uint8[][2]", "[[\"1\"],[]]")]
     [InlineData("T[]", "[]")]
     [InlineData("T[]", "[{\"x\":[]},{\"x\":[{\"x\":[]}]}]")]
-    public void What_fits_is_hashed(string type, string value) =>
+    public void Value_that_matches_its_type_is_hashed(string type, string value) =>
         Assert.StartsWith(
             "0x",
             Digest($$$"""{"domain":{"name":"d"},"types":{"T":[{"name":"x","type":"{{{type}}}"}]},"primaryType":"T","message":{"x":{{{value}}}}}"""),
@@ -213,7 +213,7 @@ public sealed class TypedDataVectorsTests : IDisposable
         );
 
     [Fact]
-    public void The_domain_has_the_members_that_are_given_or_those_of_its_declared_type()
+    public void Domain_type_is_inferred_from_its_members_unless_it_is_declared()
     {
         const string Rest = """ "types":{"T":[{"name":"x","type":"bool"}]},"primaryType":"T","message":{"x":true}}""";
         var plain = Digest("""{"domain":{"chainId":"5","name":"d"},""" + Rest);
@@ -236,7 +236,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     }
 
     [ThoroughFact]
-    public async Task The_verb_tells_what_failed_and_what_cannot_be_read()
+    public async Task Verify_typed_command_reports_failed_vectors_and_unreadable_files()
     {
         var path = Path.Combine(_directory.FullName, "f.json");
         await File.WriteAllTextAsync(
@@ -266,7 +266,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_wallet_verb_tells_its_address_and_library()
+    public async Task Wallet_command_prints_the_address_and_the_library()
     {
         var result = await Cli.RunAsync(
             new Dictionary<string, string> { [Secp256k1.Variable] = "nbitcoin" },

@@ -18,7 +18,7 @@ public class DecoderTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task A_decoder_keeps_its_promises_on_every_input_of_its_corpus(string name)
+    public async Task Decoder_invariants_hold_for_every_corpus_input(string name)
     {
         var target = Target(name);
         var inputs = CorpusFolder.Of(target).Read().Concat(target.Seeds()).ToList();
@@ -38,7 +38,7 @@ public class DecoderTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task A_decoder_keeps_its_promises_on_random_inputs(string name)
+    public async Task Decoder_invariants_hold_for_random_inputs(string name)
     {
         var known = CorpusFolder.Of(Target(name)).Read().Count + Target(name).Seeds().Count();
         var campaign = new Campaign(Target(name), new CampaignOptions(Hang, Random.Shared.Next()) { MaxExecutions = known + RandomInputs, MaxFindings = 1 });

@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Fuzz;
 public class EngineTests
 {
     [Fact]
-    public void An_exception_that_is_not_the_protocols_own_is_found_and_its_input_made_small()
+    public void Unexpected_exception_is_found_and_its_input_is_minimized()
     {
         var target = Planted(input =>
         {
@@ -24,10 +24,10 @@ public class EngineTests
     }
 
     [Fact]
-    public void The_protocols_own_error_is_no_finding() => Assert.Empty(Run(Planted(_ => throw new FormatException("as promised")), executions: 1000).Findings);
+    public void Expected_protocol_error_is_not_a_finding() => Assert.Empty(Run(Planted(_ => throw new FormatException("as promised")), executions: 1000).Findings);
 
     [Fact]
-    public void An_allocation_by_a_length_that_nobody_checked_is_found()
+    public void Allocation_from_an_unchecked_length_is_found()
     {
         var target = Planted(input => GC.KeepAlive(new byte[input.Length > 1 ? input[0] << 16 : 0]));
 
@@ -37,7 +37,7 @@ public class EngineTests
     }
 
     [ThoroughFact]
-    public void An_input_that_takes_seconds_is_found()
+    public void Slow_input_is_found()
     {
         var target = Planted(input =>
         {
@@ -52,7 +52,7 @@ public class EngineTests
     }
 
     [Fact]
-    public void The_same_seed_makes_the_same_inputs()
+    public void Same_seed_produces_the_same_inputs()
     {
         var first = new List<byte[]>();
         var second = new List<byte[]>();
@@ -64,7 +64,7 @@ public class EngineTests
     }
 
     [ThoroughFact]
-    public void Guided_by_coverage_a_campaign_works_its_way_from_nothing_into_the_decoder()
+    public void Coverage_guided_campaign_reaches_deep_into_a_decoder_without_a_corpus()
     {
         const int Executions = 20_000;
         var instrumented = new InstrumentedLibrary().Program.GetType(typeof(GuidedProbe).FullName!)!;

@@ -14,14 +14,14 @@ public class GuardPolicyTests
     [InlineData("peer/delete", false)]
     [InlineData("reading", false)]
     [InlineData("", false)]
-    public void Lists_hold_whole_names_and_prefixes_and_denying_wins(string operation, bool allowed)
+    public void Lists_match_exact_names_and_prefixes_and_deny_overrides_allow(string operation, bool allowed)
     {
         var policy = new GuardPolicy { Allow = ["read", "peer/*"], Deny = ["peer/delete"] };
         Assert.Equal(allowed ? null : ErrorCodes.OperationDenied, policy.Check(GuardState.Empty, operation, null, Start)?.Code);
     }
 
     [Fact]
-    public void A_session_begins_only_so_many_operations_in_a_second()
+    public void Operations_above_the_per_second_limit_are_rate_limited()
     {
         var session = Begun(100, new GuardPolicy { MaxOperationsPerSecond = 3 });
         for (var i = 0; i < 3; i++)
@@ -32,7 +32,7 @@ public class GuardPolicyTests
     }
 
     [Fact]
-    public void A_clock_that_was_put_back_begins_a_window()
+    public void Clock_moving_backward_starts_a_new_rate_window()
     {
         var state = GuardState.Empty.Began(Start).Began(Start);
         Assert.Equal((2, 0), (state.OperationsAt(Start), state.OperationsAt(Start.AddHours(-1))));
@@ -40,7 +40,7 @@ public class GuardPolicyTests
     }
 
     [Fact]
-    public void The_same_failing_call_is_refused_after_so_many_times_in_a_row_until_something_changes()
+    public void Repeatedly_failing_call_is_rejected_as_a_loop_until_another_call_succeeds()
     {
         var session = Begun(100, new GuardPolicy { MaxRepeatedFailures = 3 });
         for (var i = 0; i < 3; i++)
@@ -57,7 +57,7 @@ public class GuardPolicyTests
     [InlineData("PEER_UNREACHABLE it is away")]
     [InlineData("TIMEOUT after 5 s")]
     [InlineData("PAYMENT_PENDING nobody knows")]
-    public void Failures_of_the_network_are_no_loop(string error)
+    public void Network_failures_do_not_trigger_loop_detection(string error)
     {
         var session = Begun(100, new GuardPolicy { MaxRepeatedFailures = 2 });
         for (var i = 0; i < 10; i++)

@@ -19,10 +19,10 @@ public class PersonalDetailsTests
     [InlineData("git@github.com:somebody/secret-thing.git", "[redacted:email]:[redacted:path].git")]
     [InlineData("yes and/or no </div> https://example.org/a/b.html > /dev/null", "yes and/or no </div> https://example.org/a/b.html > /dev/null")]
     [InlineData("go test ./... in 1/2 of the cases", "go test ./... in 1/2 of the cases")]
-    public void Paths_and_names_are_taken_out_and_the_rest_stays(string text, string expected) => Assert.Equal(expected, Details.Apply(text));
+    public void Paths_and_names_are_redacted_and_other_text_is_preserved(string text, string expected) => Assert.Equal(expected, Details.Apply(text));
 
     [Fact]
-    public void Many_long_names_are_known()
+    public void Name_is_redacted_when_many_long_names_are_configured()
     {
         var names = Enumerable.Range(0, 300).Select(i => string.Concat(Enumerable.Repeat($"N{(char)('a' + (i % 26))}", 22)) + i).ToList();
         Assert.Equal("by [redacted:name]", new PersonalDetails([string.Join('/', names)]).Apply("by " + names[100]));

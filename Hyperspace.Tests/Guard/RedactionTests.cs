@@ -149,7 +149,7 @@ public class RedactionTests
     [InlineData("password: str = \"hunter2\"", "password: str = \"[redacted:secret]\"")]
     [InlineData("postgres://jane:pa/ss@db", "postgres://[redacted:credentials]@db")]
     [InlineData("postgres://jane:p@ss@db/x", "postgres://[redacted:credentials]@db/x")]
-    public void Secrets_are_taken_out_and_the_rest_stays(string text, string expected) => Assert.Equal(expected, Redaction.Apply(text));
+    public void Secrets_are_redacted_and_other_text_is_preserved(string text, string expected) => Assert.Equal(expected, Redaction.Apply(text));
 
     [Theory]
     [InlineData("nothing to hide: docs-search mode=any")]
@@ -177,13 +177,13 @@ public class RedactionTests
     [InlineData("http://[::1]:8080/a@b, https://example.org:8080/@x/y, http://host:$PORT/@x, http://host:port/@x")]
     [InlineData("authorization: see https://docs.example.org/auth/v2, authorization: documentation")]
     [InlineData("the secret of a good password is its length: see password policy")]
-    public void What_only_looks_like_a_secret_stays(string text) => Assert.Equal(text, Redaction.Apply(text));
+    public void Text_that_only_resembles_a_secret_is_preserved(string text) => Assert.Equal(text, Redaction.Apply(text));
 
     [Property]
-    public bool It_is_idempotent_on_any_text(string? text) => Redaction.Apply(Redaction.Apply(text ?? "")) == Redaction.Apply(text ?? "");
+    public bool Redaction_is_idempotent_for_arbitrary_text(string? text) => Redaction.Apply(Redaction.Apply(text ?? "")) == Redaction.Apply(text ?? "");
 
     [Property(MaxTest = 2_000)]
-    public void It_is_idempotent_on_pieces_of_secrets(int seed)
+    public void Redaction_is_idempotent_for_combinations_of_secret_fragments(int seed)
     {
         var random = new Random(seed);
         var text = string.Concat(Enumerable.Range(0, random.Next(1, 12)).Select(_ => Fragments[random.Next(Fragments.Length)]));
@@ -193,7 +193,7 @@ public class RedactionTests
     }
 
     [Fact]
-    public void What_was_found_is_counted_by_kind()
+    public void Scan_counts_findings_by_kind()
     {
         var found = Redaction.Scan("a@b.org c@d.org password=x /home/jane/").Found;
         Assert.Equal([("email", 2), ("secret", 1), ("user", 1)], found.OrderBy(f => f.Key, StringComparer.Ordinal).Select(f => (f.Key, f.Value)));
@@ -223,7 +223,7 @@ public class RedactionTests
     [InlineData("Authorization: ")]
     [InlineData("a://b:c/")]
     [InlineData("a://b:8/@")]
-    public async Task No_text_takes_quadratic_time(string piece)
+    public async Task Adversarial_input_does_not_take_quadratic_time(string piece)
     {
         var text = new StringBuilder().Insert(0, piece, (1 << 18) / piece.Length).ToString();
 
@@ -232,7 +232,7 @@ public class RedactionTests
     }
 
     [Fact]
-    public void Every_text_of_a_recorded_run_is_redacted_before_it_is_signed()
+    public void Every_text_field_of_a_recorded_run_is_redacted_before_signing()
     {
         const string Secret = "mallory@example.org";
         var step = new TrajectoryStepView(Secret, Secret, Secret, Secret, Secret, default, TimeSpan.Zero, true, Secret);

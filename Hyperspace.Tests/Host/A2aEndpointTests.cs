@@ -25,7 +25,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("POST", "/tasks/t:subscribe", "SubscribeToTask", null, "id=t")]
     [InlineData("DELETE", "/tasks/t/pushNotificationConfigs/h", "DeleteTaskPushNotificationConfig", null, "taskId=t,id=h")]
     [InlineData("POST", "/elsewhere", null, null, "")]
-    public void A_path_names_the_agent_the_method_and_the_task(string verb, string path, string? method, string? agent, string named)
+    public void Path_is_parsed_into_agent_method_and_task(string verb, string path, string? method, string? agent, string named)
     {
         var route = A2aRoute.Of(verb, path);
         Assert.Equal((method, agent, named), (route.Method, route.Agent?.Value, string.Join(',', route.Named.Select(n => $"{n.Name}={n.Value}"))));
@@ -37,7 +37,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("""{"parts":[{"data":{"n":1}}]}""", """{"n":1}""")]
     [InlineData("""{"parts":[{"text":"sum"},{"data":[1]},{"data":[2]}]}""", """{"text":"sum","data":[[1],[2]]}""")]
     [InlineData("""{"parts":[{"url":"https://a/b","filename":"b"},{"raw":"aGk=","mediaType":"text/plain"}]}""", "\"b https://a/b\\nhi\"")]
-    public void Its_parts_are_the_tasks_input(string message, string input) => Assert.Equal(input, Read(message).Request.Input);
+    public void Message_parts_become_the_task_input(string message, string input) => Assert.Equal(input, Read(message).Request.Input);
 
     [Theory]
     [InlineData("""{"text":"a"}""", "INVALID_PARAMS")]
@@ -46,11 +46,11 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("""{"parts":[{"text":"a"}],"metadata":{"budget":"much"}}""", "INVALID_PARAMS")]
     [InlineData("""{"parts":[{"text":"a"}],"metadata":{"taskType":1}}""", "INVALID_PARAMS")]
     [InlineData("""{"parts":[{"raw":"AA==","mediaType":"image/png"}]}""", "CONTENT_TYPE_NOT_SUPPORTED")]
-    public void A_message_that_can_not_be_meant_is_refused(string message, string reason) =>
+    public void Invalid_message_is_rejected(string message, string reason) =>
         Assert.Equal(reason, Assert.Throws<A2aException>(() => Read(message)).Error.Reason);
 
     [Fact]
-    public void A_message_that_is_sent_again_is_the_same_task_and_its_conversation_is_found_by_the_id()
+    public void Resent_message_maps_to_the_same_task_whose_id_identifies_the_context()
     {
         const string Message = """{"messageId":"0123456789abcdef","contextId":"c","parts":[{"text":"a"}]}""";
         Assert.Equal(Read(Message).TaskId, Read(Message).TaskId);
@@ -63,7 +63,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     }
 
     [Fact]
-    public void The_question_of_an_agent_is_asked_and_its_answer_goes_to_that_agent()
+    public void Agents_question_is_surfaced_and_the_reply_is_routed_to_that_agent()
     {
         var asking = View(WorkStatus.Completed, """{"state":"input-required","taskId":"7","question":"Which city?"}""", "Which city?");
         var json = AgentTask.Of(asking);
@@ -77,7 +77,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     }
 
     [Fact]
-    public void The_news_of_a_task_are_what_came_of_it_and_how_it_ended()
+    public void Task_updates_contain_the_artifact_and_then_the_final_status()
     {
         var (working, done) = (View(WorkStatus.Working, null), View(WorkStatus.Completed, """{"n":1}""", "One."));
         Assert.Empty(AgentTask.News(working, working));
@@ -94,14 +94,14 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("http://169.254.169.254/latest", false)]
     [InlineData("file:///etc/hostname", false)]
     [InlineData("", false)]
-    public void Webhooks_are_on_the_internet_or_on_this_machine(string url, bool isTaken)
+    public void Webhook_url_must_be_public_or_loopback(string url, bool isTaken)
     {
         var read = Record.Exception(() => Webhook.Read("t", JsonSerializer.SerializeToElement(new { url })));
         Assert.Equal(isTaken, read is null);
     }
 
     [Fact]
-    public async Task The_card_is_read_without_the_token_and_nothing_else_is()
+    public async Task Only_the_agent_card_is_readable_without_a_token()
     {
         using var stranger = new HttpClient { BaseAddress = peer.Api };
         var card = await stranger.GetFromJsonAsync<JsonObject>(".well-known/agent-card.json");
@@ -123,7 +123,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("a2a/tasks?A2A-Version=0.3", null, 400, "VERSION_NOT_SUPPORTED")]
     [InlineData("a2a/nothing", null, 404, "METHOD_NOT_FOUND")]
     [InlineData("a2a/message:send", "{", 400, "PARSE_ERROR")]
-    public async Task A_refusal_says_which_error_of_A2A_it_is(string path, string? body, int status, string reason)
+    public async Task Error_response_has_the_A2A_reason_and_http_status(string path, string? body, int status, string reason)
     {
         using var response = body is null ? await peer.Http.GetAsync(path) : await peer.Http.PostAsync(path, new StringContent(body));
         var error = (await response.Content.ReadFromJsonAsync<JsonObject>())!["error"]!;

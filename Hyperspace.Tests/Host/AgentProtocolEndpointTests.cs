@@ -12,7 +12,7 @@ namespace Hyperspace.Tests.Host;
 public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Fact]
-    public async Task It_needs_the_token_which_may_be_the_api_key_of_a_client()
+    public async Task Token_is_required_and_can_be_sent_as_an_api_key()
     {
         using var stranger = new HttpClient { BaseAddress = peer.Api };
         Assert.Equal(HttpStatusCode.Unauthorized, (await stranger.GetAsync("agent-protocol/info")).StatusCode);
@@ -35,7 +35,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     [InlineData("POST", "runs", """{"input":"a","metadata":{"budget":"much"}}""", 422, "INVALID_PARAMS")]
     [InlineData("POST", "runs", """{"messages":[{"role":"user","content":[{"type":"image_url"}]}]}""", 422, "INVALID_PARAMS")]
     [InlineData("PUT", "store/items", """{"namespace":["a"],"key":"b","value":1}""", 422, "INVALID_PARAMS")]
-    public async Task What_can_not_be_done_is_refused_with_a_sentence(string verb, string path, string? body, int status, string code)
+    public async Task Invalid_request_is_rejected_with_a_code_and_a_message(string verb, string path, string? body, int status, string code)
     {
         using var request = new HttpRequestMessage(new HttpMethod(verb), "agent-protocol/" + path) { Content = body is null ? null : new StringContent(body) };
         request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
@@ -46,7 +46,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     }
 
     [Fact]
-    public async Task A_thread_is_not_followed_over_a_WebSocket()
+    public async Task Thread_stream_rejects_WebSocket_connections()
     {
         using var socket = new ClientWebSocket { Options = { CollectHttpResponseDetails = true } };
         socket.Options.SetRequestHeader("Authorization", $"Bearer {peer.Token}");
@@ -61,7 +61,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     [InlineData("run.stop", "unknown_command")]
     [InlineData("run.start", "invalid_argument")]
     [InlineData("agent.getTree", "no_such_run")]
-    public async Task A_command_that_can_not_be_done_is_answered_with_the_protocols_error(string method, string code)
+    public async Task Invalid_or_unsupported_command_returns_the_protocols_error_code(string method, string code)
     {
         using var response = await peer.Http.PostAsJsonAsync($"agent-protocol/threads/{Guid.NewGuid()}/commands", new { id = 7, method });
         var answer = (await response.Content.ReadFromJsonAsync<JsonNode>())!;
@@ -78,7 +78,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
         """{"messages":[{"role":"system","content":"s"},{"role":"user","content":"a"}]}""",
         null
     )]
-    public void What_a_run_is_given_is_the_tasks_input(string body, string input, string? taskType)
+    public void Run_input_becomes_the_task_input(string body, string input, string? taskType)
     {
         var task = RunRequest.Read(JsonSerializer.Deserialize<JsonElement>(body)).ToTask("c", [], null).Request;
         Assert.Equal((input, taskType), (task.Input, task.TaskType));

@@ -18,7 +18,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Health_needs_no_token_and_everything_else_does()
+    public async Task Health_endpoint_is_public_and_rpc_requires_the_token()
     {
         using var stranger = new HttpClient { BaseAddress = peer.Api };
         Assert.Equal(HttpStatusCode.OK, (await stranger.GetAsync("healthz")).StatusCode);
@@ -45,7 +45,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     [InlineData(ApiLimits.RequestBytes + 1, true)]
     [InlineData(RequestBody.MaxDiscarded, false)]
     [InlineData(RequestBody.MaxDiscarded / 2, true)]
-    public async Task A_sender_in_full_flow_reads_that_its_body_is_too_large(int bytes, bool inChunks)
+    public async Task Client_that_is_still_sending_an_oversized_body_receives_413(int bytes, bool inChunks)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, "rpc") { Content = new ByteArrayContent(new byte[bytes]) };
         request.Headers.TransferEncodingChunked = inChunks;
@@ -56,7 +56,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task A_sender_that_asks_first_is_spared_the_sending_of_what_is_far_too_large()
+    public async Task Oversized_request_with_expect_continue_is_rejected_before_the_body_is_sent()
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, "rpc") { Content = new ByteArrayContent(new byte[RequestBody.MaxDiscarded + 1]) };
         request.Headers.ExpectContinue = true;
@@ -65,7 +65,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task Node_info_tells_who_the_peer_is()
+    public async Task Node_info_returns_the_peers_identity()
     {
         var info = (await peer.CallAsync("node.info"))["result"]!;
         Assert.Equal(peer.PeerId, info["peerId"]!.GetValue<string>());
@@ -138,7 +138,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     [InlineData("gossip.subscribe", """{"topic":"t"}""", "INVALID_PARAMS")]
     [InlineData("node.connect", """{"multiaddr":"nonsense"}""", "INVALID_PARAMS")]
     [InlineData("node.connect", """{"multiaddr":"/ip4/127.0.0.1/tcp/1"}""", "PEER_UNREACHABLE")]
-    public async Task Bad_input_is_answered_with_a_code_and_a_sentence(string method, string parameters, string code)
+    public async Task Invalid_input_is_rejected_with_a_code_and_a_message(string method, string parameters, string code)
     {
         var error = (await peer.CallAsync(method, JsonNode.Parse(parameters)!.AsObject()))["error"];
         Assert.NotNull(error);
@@ -147,7 +147,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task A_run_of_a_session_of_this_peer_is_recorded()
+    public async Task Trajectory_of_a_local_session_is_recorded()
     {
         var session = (await peer.CallAsync("state.begin", JsonNode.Parse("""{"agentId":"a","budget":{"max":1},"context":{}}""")!.AsObject()))["result"]!;
         var run = JsonNode.Parse("""{"taskType":"of-a-session","steps":[{"kind":"tool","name":"t","durationMs":1,"ok":true}],"reward":1}""")!.AsObject();
@@ -156,7 +156,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task A_session_lives_from_begin_to_end()
+    public async Task Session_can_be_begun_checked_read_and_ended()
     {
         var begun = (await peer.CallAsync("state.begin", JsonNode.Parse("""{"agentId":"a","budget":{"max":5.0},"context":{"task":"t"}}""")!.AsObject()))[
             "result"
@@ -210,7 +210,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task The_web_socket_answers_calls_and_brings_gossip()
+    public async Task WebSocket_serves_calls_and_delivers_gossip()
     {
         using var socket = await ConnectAsync();
         await SendAsync(socket, """{"jsonrpc":"2.0","id":7,"method":"gossip.subscribe","params":{"topic":"tests/ws"}}""");
@@ -232,7 +232,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task An_answer_by_lines_brings_gossip_without_a_web_socket()
+    public async Task Ndjson_response_delivers_gossip_without_a_WebSocket()
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, "rpc")
         {
@@ -259,7 +259,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task Subscribing_twice_is_as_once_and_unsubscribing_ends_it()
+    public async Task Subscribe_is_idempotent_and_one_unsubscribe_ends_the_subscription()
     {
         using var socket = await ConnectAsync();
         await CallAsync(socket, "gossip.subscribe", "tests/twice");
@@ -269,7 +269,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task A_client_has_a_limited_number_of_subscriptions()
+    public async Task Subscriptions_per_client_are_limited()
     {
         var subscriptions = new Subscriptions();
         var made = 0;
@@ -292,7 +292,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task A_web_socket_without_token_is_refused()
+    public async Task WebSocket_without_a_token_is_rejected()
     {
         using var socket = new ClientWebSocket();
         await Assert.ThrowsAsync<WebSocketException>(() =>
@@ -301,7 +301,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     }
 
     [Fact]
-    public async Task Rpc_discover_lists_every_method_and_what_is_generated_from_them_is_up_to_date()
+    public async Task Rpc_discover_lists_every_method_and_generated_files_are_up_to_date()
     {
         var listed = (await peer.CallAsync("rpc.discover"))["result"]!["methods"]!.AsArray().Select(m => m!["name"]!.GetValue<string>());
         Assert.Equal(peer.Methods.Select(m => m.Name).Order(StringComparer.Ordinal), listed.Order(StringComparer.Ordinal));

@@ -13,7 +13,7 @@ public sealed class DataDirectoryTests : IDisposable
     public void Dispose() => _parent.Delete(recursive: true);
 
     [ThoroughFact]
-    public async Task Every_database_is_in_the_directory_and_its_owners()
+    public async Task Databases_are_created_in_the_data_directory_with_owner_only_access()
     {
         var directory = _parent.CreateSubdirectory("Ann's peer; Mode=ReadOnly");
         await using (await PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName }, 0, default))

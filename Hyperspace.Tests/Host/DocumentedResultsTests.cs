@@ -10,7 +10,7 @@ public class DocumentedResultsTests
     [InlineData("""{"allowed":true,"code":null,"reason":null,"remaining":0.1}""", true)]
     [InlineData("""{"allowed":true,"code":null,"reason":null,"remaining":0.1,"more":1}""", false)]
     [InlineData("""{"allowed":true,"code":null,"reason":null}""", false)]
-    public void A_result_that_differs_from_its_record_is_noticed(string result, bool fits)
+    public void Result_with_an_extra_or_missing_member_fails_validation(string result, bool fits)
     {
         var error = Record.Exception(() => DocumentedResults.Check(typeof(GuardVerdict), JsonNode.Parse(result)!));
         Assert.Equal(fits, error is null);

@@ -30,7 +30,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_peer_says_that_it_is_starting_then_that_it_is_ready_and_then_what_does_not_work()
+    public async Task Endpoints_report_starting_then_ready_then_the_failing_component()
     {
         using var journal = new SqliteConnection($"Data Source={Path.Combine(_directory.FullName, "journal.db")};Pooling=False");
         journal.Open();
@@ -66,7 +66,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_part_is_as_it_says_itself_and_one_that_says_nothing_is_down()
+    public async Task Component_reports_its_own_status_and_is_down_if_it_does_not_respond()
     {
         var registry = ActorRegistry.For(Sys);
         var asked = 0;
@@ -111,7 +111,7 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
     }
 
     [Fact]
-    public void Every_part_that_others_talk_to_is_looked_at()
+    public void Every_registered_actor_has_a_health_check()
     {
         // Channels and charges are entities, so their list actors are checked instead. The channel watcher accepts no messages.
         Type[] others = [typeof(ActorKeys.PayerChannels), typeof(ActorKeys.PayeeChannels), typeof(ActorKeys.Charges), typeof(ActorKeys.ChannelWatch)];

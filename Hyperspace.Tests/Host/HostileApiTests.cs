@@ -44,7 +44,7 @@ public sealed class HostileApiTests : IDisposable
     [InlineData("a huge limit", "INVALID_PARAMS")]
     [InlineData("a huge reward", "INVALID_PARAMS")]
     [InlineData("a huge time-out", "INVALID_PARAMS")]
-    public async Task Odd_json_is_answered_with_a_short_error(string what, string code)
+    public async Task Malformed_json_request_returns_a_short_error(string what, string code)
     {
         var body = Encoding.UTF8.GetBytes(
             what switch
@@ -83,7 +83,7 @@ public sealed class HostileApiTests : IDisposable
     }
 
     [Fact]
-    public async Task An_id_of_any_number_comes_back_as_it_went()
+    public async Task Out_of_range_numeric_id_is_echoed_unchanged()
     {
         using var response = await _http.PostAsync("rpc", new StringContent("""{"jsonrpc":"2.0","id":1e400,"method":"no.such"}"""));
         Assert.EndsWith("\"id\":1e400}", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
@@ -94,7 +94,7 @@ public sealed class HostileApiTests : IDisposable
     [InlineData("POST /rpc HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: x\r\n\r\n", "HTTP/1.1 400")]
     [InlineData("POST /rpc HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 999999999999\r\n\r\n", "HTTP/1.1 4")]
     [InlineData("GET /../../etc/passwd HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", "HTTP/1.1 4")]
-    public async Task Malformed_http_is_refused(string request, string expected)
+    public async Task Malformed_http_request_is_rejected(string request, string expected)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         using var timeout = new CancellationTokenSource(HostileNeighbour.Timeout);
@@ -106,7 +106,7 @@ public sealed class HostileApiTests : IDisposable
     }
 
     [Fact]
-    public async Task A_batch_of_256_slow_calls_is_answered_and_keeps_nobody_waiting()
+    public async Task Batch_of_256_slow_calls_completes_without_blocking_other_requests()
     {
         var slow = Call("tool.discover", """{"capabilities":["nobody-has-it"],"timeoutMs":1000}""");
         var clock = Stopwatch.StartNew();
@@ -120,7 +120,7 @@ public sealed class HostileApiTests : IDisposable
     }
 
     [Fact]
-    public async Task Fragments_and_binary_frames_are_calls_like_any_other()
+    public async Task Fragmented_and_binary_websocket_messages_are_handled_as_calls()
     {
         using var socket = await ConnectAsync();
         var call = Encoding.UTF8.GetBytes(Call("node.info", "{}"));
@@ -135,7 +135,7 @@ public sealed class HostileApiTests : IDisposable
     }
 
     [Fact]
-    public async Task A_message_that_grows_over_the_limit_by_fragments_closes_the_socket()
+    public async Task Fragmented_message_over_the_size_limit_closes_the_websocket()
     {
         using var socket = await ConnectAsync();
         var fragment = new byte[ApiLimits.RequestBytes / 8];
@@ -150,7 +150,7 @@ public sealed class HostileApiTests : IDisposable
     }
 
     [Fact]
-    public async Task Text_that_is_no_utf8_closes_the_socket()
+    public async Task Text_frame_with_invalid_utf8_closes_the_websocket()
     {
         using var socket = await ConnectAsync();
         await socket.SendAsync(new byte[] { 0xc3, 0x28 }, WebSocketMessageType.Text, endOfMessage: true, default);
@@ -159,7 +159,7 @@ public sealed class HostileApiTests : IDisposable
     }
 
     [Fact]
-    public async Task Two_hundred_sockets_are_served_side_by_side()
+    public async Task Two_hundred_websockets_are_served_concurrently()
     {
         var sockets = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => ConnectAsync()));
         var call = Encoding.UTF8.GetBytes(Call("node.info", "{}"));

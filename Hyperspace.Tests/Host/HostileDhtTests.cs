@@ -21,7 +21,7 @@ public class HostileDhtTests(TargetPeer target)
     private const string Protocol = "/hyperspace/kad/1.0.0";
 
     [Fact]
-    public async Task A_peers_own_record_is_taken_so_that_the_refusals_below_mean_something()
+    public async Task Valid_record_under_the_senders_own_key_is_accepted()
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         var record = Record(neighbour.Keys);
@@ -39,7 +39,7 @@ public class HostileDhtTests(TargetPeer target)
     [InlineData("key and record differ")]
     [InlineData("no record")]
     [InlineData("long key")]
-    public async Task A_bad_record_resets_the_stream_and_is_not_held(string what)
+    public async Task Invalid_record_resets_the_stream_and_is_not_stored(string what)
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         var own = CapabilityRecords.KeyOf(neighbour.Keys.PeerId);
@@ -84,7 +84,7 @@ public class HostileDhtTests(TargetPeer target)
     [InlineData("no varint")]
     [InlineData("2^40 bytes")]
     [InlineData("cut")]
-    public async Task A_bad_request_resets_the_stream(string what)
+    public async Task Malformed_request_resets_the_stream(string what)
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         byte[] bytes = what switch
@@ -109,7 +109,7 @@ public class HostileDhtTests(TargetPeer target)
     }
 
     [Fact]
-    public async Task Nobody_is_a_provider_because_somebody_else_says_so_and_a_garbage_point_finds_only_peers()
+    public async Task Third_party_provider_announcement_is_ignored_and_an_arbitrary_key_finds_no_providers()
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         using var victim = KeyPair.Generate();

@@ -25,7 +25,7 @@ public class HostileGossipTests(TargetPeer target)
     [InlineData("a payload changed after signing", false)]
     [InlineData("no signature", false)]
     [InlineData("somebody else's signature", false)]
-    public async Task A_frame_or_signature_that_is_wrong_is_counted_and_a_broken_stream_reset(string what, bool isReset)
+    public async Task Invalid_frame_or_signature_is_counted_as_rejected_and_bad_framing_resets_the_stream(string what, bool isReset)
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         using var stranger = KeyPair.Generate();
@@ -95,7 +95,7 @@ public class HostileGossipTests(TargetPeer target)
     [InlineData("garbage inside", Topics.MatrixModel)]
     [InlineData("a run", Topics.MatrixModel)]
     [InlineData("sums of an own capability", Topics.MatrixModel)]
-    public async Task A_well_signed_message_with_a_bad_envelope_is_rejected_and_nothing_is_stored(string what, string topic)
+    public async Task Correctly_signed_message_with_an_invalid_envelope_is_rejected_and_not_stored(string what, string topic)
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         var known = await target.KnownAsync();
@@ -108,7 +108,7 @@ public class HostileGossipTests(TargetPeer target)
     }
 
     [Fact]
-    public async Task A_replayed_envelope_is_stored_once_whoever_sends_it()
+    public async Task Replayed_envelope_is_stored_once_regardless_of_the_sender()
     {
         using var author = KeyPair.Generate();
         var run = SignedRun(author, Now);
@@ -133,7 +133,7 @@ public class HostileGossipTests(TargetPeer target)
     }
 
     [Fact]
-    public async Task The_same_message_again_and_one_in_the_peers_own_name_are_dropped()
+    public async Task Duplicate_message_and_message_forged_as_the_receiver_are_dropped()
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         await using var stream = await neighbour.OpenAsync(HostileNeighbour.MeshSub);
@@ -166,7 +166,7 @@ public class HostileGossipTests(TargetPeer target)
     }
 
     [Fact]
-    public async Task A_hundred_thousand_subscriptions_are_bounded()
+    public async Task Flood_of_100000_subscriptions_leaves_the_peer_healthy()
     {
         var topics = (await target.InfoAsync())["topics"]!.ToJsonString();
         for (var round = 0; round < 4; round++)
@@ -194,7 +194,7 @@ public class HostileGossipTests(TargetPeer target)
     }
 
     [ThoroughFact]
-    public async Task A_hundred_thousand_announced_ids_are_asked_for_in_part_only()
+    public async Task Only_a_fraction_of_100000_announced_message_ids_is_requested()
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         await using var stream = await neighbour.OpenAsync(HostileNeighbour.MeshSub);

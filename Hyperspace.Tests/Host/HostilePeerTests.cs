@@ -19,7 +19,7 @@ public class HostilePeerTests(TargetPeer target)
     [InlineData("unknown security")]
     [InlineData("noise garbage")]
     [InlineData("half a noise frame")]
-    public async Task Garbage_before_the_handshake_ends_the_connection(string what)
+    public async Task Garbage_before_the_handshake_closes_the_connection(string what)
     {
         var random = new byte[4096];
         new Random(7).NextBytes(random);
@@ -41,7 +41,7 @@ public class HostilePeerTests(TargetPeer target)
     }
 
     [ThoroughFact]
-    public async Task Silent_and_trickling_handshakes_are_cut_off_and_others_get_in_again()
+    public async Task Idle_and_slow_handshakes_are_closed_and_new_peers_can_connect_afterward()
     {
         await using var early = await HostileNeighbour.ConnectAsync(target);
         var slow = new List<Socket>();
@@ -66,7 +66,7 @@ public class HostilePeerTests(TargetPeer target)
     }
 
     [Fact]
-    public async Task Three_hundred_connections_at_once_are_survived()
+    public async Task Peer_stays_healthy_under_300_concurrent_connections()
     {
         var sockets = await Task.WhenAll(Enumerable.Range(0, 300).Select(_ => HostileNeighbour.ConnectTcpAsync(target)));
         await target.AssertWellAsync();
@@ -84,7 +84,7 @@ public class HostilePeerTests(TargetPeer target)
     [InlineData("type", new byte[] { 0, 9, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0 })]
     [InlineData("length over the window", new byte[] { 0, 0, 0, 1, 0, 0, 0, 1, 0x7f, 0xff, 0xff, 0xff })]
     [InlineData("our stream ids", new byte[] { 0, 1, 0, 1, 0, 0, 0, 2, 0, 0, 0, 0 })]
-    public async Task A_broken_muxer_frame_ends_the_connection(string what, byte[] frame)
+    public async Task Invalid_muxer_frame_closes_the_connection(string what, byte[] frame)
     {
         using var keys = KeyPair.Generate();
         var connection = await HostileNeighbour.UpgradeAsync(target, keys);
@@ -95,7 +95,7 @@ public class HostilePeerTests(TargetPeer target)
     }
 
     [Fact]
-    public async Task A_connection_that_sends_and_never_reads_is_closed()
+    public async Task Connection_that_writes_but_never_reads_is_closed()
     {
         using var keys = KeyPair.Generate();
         var connection = await HostileNeighbour.UpgradeAsync(target, keys);

@@ -27,7 +27,7 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData("long method", "InvalidArgument")]
     [InlineData("truncated", Reset)]
     [InlineData("nothing", Reset)]
-    public async Task A_malformed_request_is_answered_with_a_status_or_reset(string what, string expected)
+    public async Task Malformed_request_returns_an_error_status_or_resets_the_stream(string what, string expected)
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         var good = Request(RpcMethods.TrajectoriesSync, new SetSyncRequest { Set = TargetPeer.TaskType, Prefixes = { ByteString.Empty } });
@@ -72,7 +72,7 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData(RpcMethods.ToolStream, "", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "", "InvalidArgument")]
-    public async Task Each_method_refuses_what_it_cannot_read(string method, string payload, string expected)
+    public async Task Each_method_rejects_a_payload_that_it_cannot_parse(string method, string payload, string expected)
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         Assert.Equal(expected, await CallAsync(neighbour, RpcFrames.Request(method, Convert.FromHexString(payload), Deadline, null)));
@@ -80,7 +80,7 @@ public class HostileRpcTests(TargetPeer target)
     }
 
     [Fact]
-    public async Task A_channel_on_another_peers_behalf_is_refused_and_none_is_opened()
+    public async Task Opening_a_channel_on_behalf_of_another_peer_is_rejected()
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         var address = ByteString.CopyFrom(new byte[20]);
@@ -112,7 +112,7 @@ public class HostileRpcTests(TargetPeer target)
     }
 
     [Fact]
-    public async Task Of_two_thousand_calls_at_once_256_are_held_the_rest_refused_and_others_served()
+    public async Task Concurrent_calls_over_the_limit_of_256_are_rejected_while_other_peers_are_served()
     {
         await using var neighbour = await HostileNeighbour.ConnectAsync(target);
         await using var other = await HostileNeighbour.ConnectAsync(target);

@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Host;
 public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     [Fact]
-    public async Task The_cycle_of_the_documentation_runs()
+    public async Task Documented_discover_and_invoke_example_runs()
     {
         await using var tool = await CountingTool.StartAsync();
         using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
@@ -35,7 +35,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
-    public async Task The_readmes_lines_are_those_that_are_tested()
+    public async Task Readme_example_matches_the_tested_code()
     {
         var folder = Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..");
         var readme = await File.ReadAllTextAsync(Path.Combine(folder, "README.md"));
@@ -45,7 +45,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_refusal_has_the_peers_code_and_sentence()
+    public async Task Refusal_throws_with_the_peers_error_code_and_message()
     {
         using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
         var refused = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallAsync(new StateGet("ses_none")));
@@ -54,7 +54,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
-    public async Task Without_a_peer_it_says_what_to_do()
+    public async Task Error_includes_a_remedy_when_no_peer_is_running()
     {
         var nowhere = Path.Combine(peer.DataDirectory, "nowhere");
         using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = nowhere });
@@ -73,7 +73,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_call_that_broke_off_is_sent_again_only_with_an_idempotency_key()
+    public async Task Aborted_call_is_retried_only_with_an_idempotency_key()
     {
         var (arrived, last) = (new List<string?>(), "");
         await using var breaking = await LoopbackSite.StartAsync(app => app.MapPost("/rpc", (HttpContext context, JsonObject request) =>

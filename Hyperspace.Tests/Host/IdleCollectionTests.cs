@@ -27,7 +27,7 @@ public sealed class IdleCollectionTests : IDisposable
     public void Dispose() => _collection.Dispose();
 
     [Fact]
-    public void A_peer_that_does_nothing_collects_after_its_start_only()
+    public void Idle_peer_collects_only_once_after_startup()
     {
         Pass(100, allocating: 100_000);
 
@@ -35,7 +35,7 @@ public sealed class IdleCollectionTests : IDisposable
     }
 
     [Fact]
-    public void After_work_it_collects_once_when_it_has_been_idle_for_a_while()
+    public void Peer_collects_once_when_it_becomes_idle_after_work()
     {
         Pass(1, IdleCollection.WorkBytes);
         Pass(IdleCollection.IdleIntervals - 1, 0);
@@ -49,7 +49,7 @@ public sealed class IdleCollectionTests : IDisposable
     }
 
     [Fact]
-    public void A_peer_with_short_pauses_is_not_held_up()
+    public void Short_pauses_between_bursts_do_not_trigger_a_collection()
     {
         for (var burst = 0; burst < 10; burst++)
         {
@@ -63,7 +63,7 @@ public sealed class IdleCollectionTests : IDisposable
     [Theory]
     [InlineData(IdleCollection.MaxHeapBytes, 2)]
     [InlineData(IdleCollection.MaxHeapBytes + 1, 1)]
-    public void A_large_heap_holds_the_peer_up_only_when_most_of_it_was_garbage(long live, int collections)
+    public void Large_heap_gets_a_blocking_collection_only_if_it_was_mostly_garbage(long live, int collections)
     {
         (_heap, _live) = (10 * IdleCollection.MaxHeapBytes, live);
         Pass(1, IdleCollection.WorkBytes);

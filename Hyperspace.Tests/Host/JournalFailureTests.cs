@@ -10,7 +10,7 @@ public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerPr
     private static readonly Uri Nowhere = new("http://127.0.0.1:1");
 
     [Fact]
-    public async Task The_tools_come_back_after_a_failed_write_and_a_call_that_runs_meanwhile_goes_on()
+    public async Task Tool_registry_recovers_from_a_failed_write_and_an_in_flight_call_completes()
     {
         await using var tool = await CountingTool.StartAsync();
         using var gate = tool.Close();
@@ -40,7 +40,7 @@ public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerPr
     }
 
     [Fact]
-    public async Task What_a_tool_did_while_the_journal_could_not_be_written_is_told()
+    public async Task Tool_result_is_returned_while_the_journal_is_unwritable()
     {
         await using var tool = await CountingTool.StartAsync();
         using var gate = tool.Close();
@@ -57,7 +57,7 @@ public class JournalFailureTests(PeerProcessFixture peer) : IClassFixture<PeerPr
     }
 
     [ThoroughFact]
-    public async Task While_another_program_holds_the_journal_a_write_waits_and_then_is_refused_and_never_happens()
+    public async Task Write_to_a_locked_journal_waits_then_fails_and_is_never_applied()
     {
         using var other = Open();
         using (var held = other.BeginTransaction())

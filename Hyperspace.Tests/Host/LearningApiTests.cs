@@ -61,7 +61,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("matrix.register", """{"type":"skill","name":"x","description":"d","tags":["Not Lower"]}""", "INVALID_PARAMS", "Invalid capability 'not lower'")]
     [InlineData("matrix.unregister", """{"type":"skill","name":"never-described"}""", "NOT_FOUND", "never-described")]
     [InlineData("matrix.unregister", """{"name":"x"}""", "INVALID_PARAMS", "type")]
-    public async Task Bad_input_is_refused_with_what_to_do(string method, string parameters, string code, string says)
+    public async Task Invalid_input_is_rejected_with_an_actionable_message(string method, string parameters, string code, string says)
     {
         var error = (
             await peer.CallAsync(
@@ -74,7 +74,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     }
 
     [Fact]
-    public async Task Of_a_stranger_nothing_is_known_and_of_itself_a_peer_says_nothing()
+    public async Task Unknown_peer_has_a_neutral_reputation_and_a_peer_cannot_rate_itself()
     {
         var stranger = await ResultAsync("reputation.explain", ("peerId", Nobody));
         Assert.Equal((Nobody, 0.5), (stranger["peerId"]!.GetValue<string>(), stranger["reputation"]!.GetValue<double>()));
@@ -87,7 +87,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     }
 
     [Fact]
-    public async Task The_calls_of_the_readme_work_as_they_are_written()
+    public async Task Readme_calls_succeed_as_written()
     {
         var readme = await File.ReadAllTextAsync(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..", "README.md"));
         var calls = Regex.Matches(readme, "^rpc ((?:selfImproving|learning|matrix|reputation)\\.\\S+) +'(.*)'$", RegexOptions.Multiline);
@@ -99,7 +99,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     }
 
     [Fact]
-    public async Task A_preview_shows_what_a_record_would_share_and_a_run_is_got_compact_or_whole()
+    public async Task Preview_shows_the_redacted_run_and_get_returns_it_compact_or_in_full()
     {
         var text = new string('x', 16_000);
         var run = Run("large", "mail jane@example.org", 1, ("output", text));
@@ -130,7 +130,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     }
 
     [Fact]
-    public async Task What_a_context_handed_out_is_credited_by_its_run_once()
+    public async Task Context_is_credited_only_once_by_its_run()
     {
         await ResultAsync(
             "learning.reflect",
@@ -159,7 +159,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     }
 
     [Fact]
-    public async Task A_failure_of_the_frontier_is_repaired_and_marked_and_shown_after_what_went_well_by_itself()
+    public async Task Repair_of_a_failed_run_is_marked_and_ranked_after_unaided_successes()
     {
         var failed = (await ResultAsync("selfImproving.recordTrajectory", Run("repairs", "yamux window", 0)))["trajectoryId"]!.GetValue<string>();
         Assert.Empty((await ResultAsync("selfImproving.curriculum", ("taskType", "repairs"))).AsArray());

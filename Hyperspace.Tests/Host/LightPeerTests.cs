@@ -11,7 +11,7 @@ public class LightPeerTests
     [Theory]
     [InlineData("tool.register", """{"name":"x","description":"d","capabilities":[],"inputSchema":{},"provider":{"type":"builtin","tool":"fetch-page"}}""")]
     [InlineData("bridge.registerMCPServer", """{"url":"stdio:///no/such/command"}""")]
-    public async Task A_light_peer_says_that_its_tools_would_be_found_by_nobody(string method, string parameters)
+    public async Task Light_peer_rejects_tool_registration_and_suggests_the_full_profile(string method, string parameters)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-light-");
         await using (

@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Host;
 public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : IClassFixture<PeerProcessFixture>, IClassFixture<McpPartner>
 {
     [SkippableFact]
-    public async Task Without_tools_nothing_is_offered_and_the_answer_says_what_there_is()
+    public async Task Registration_without_a_tool_list_offers_nothing_and_lists_the_available_tools()
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-mcp-");
         var answer = await RegisterAsync(partner.Filesystem(folder.FullName), null);
@@ -23,7 +23,7 @@ public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : ICla
     }
 
     [SkippableFact]
-    public async Task A_tool_that_needs_a_task_is_skipped_with_the_reason()
+    public async Task Tool_that_requires_an_MCP_task_is_skipped_with_a_reason()
     {
         var answer = await RegisterAsync(partner.Everything(), ["*"]);
         Assert.DoesNotContain("simulate-research-query", answer["toolIds"]!.ToJsonString(), StringComparison.Ordinal);
@@ -35,7 +35,7 @@ public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : ICla
     }
 
     [ThoroughFact]
-    public async Task What_is_offered_follows_what_a_server_lists()
+    public async Task Offered_tools_follow_changes_to_the_servers_tool_list()
     {
         var ids = (await RegisterAsync(partner.Node("odd-server.mjs"), ["*"]))["toolIds"]!.AsArray().Select(id => id!.GetValue<string>());
         var relist = ids.Single(id => id.EndsWith(".relist", StringComparison.Ordinal));
@@ -47,7 +47,7 @@ public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : ICla
     }
 
     [SkippableFact]
-    public async Task Only_the_tools_that_are_wanted_are_counted()
+    public async Task Only_selected_tools_count_toward_the_tool_limit()
     {
         var spec = partner.Node("odd-server.mjs", "{}") with { Env = new Dictionary<string, string> { ["TOOLS"] = "604" } };
         Assert.Single((await RegisterAsync(spec, ["fine"]))["toolIds"]!.AsArray());
@@ -55,7 +55,7 @@ public class McpServersTests(PeerProcessFixture peer, McpPartner partner) : ICla
     }
 
     [ThoroughFact]
-    public async Task A_server_that_starts_slowly_is_among_what_the_peer_is_busy_with()
+    public async Task Slow_server_start_is_reported_as_background_work()
     {
         var spec = partner.Node("odd-server.mjs", "{}") with { Args = ["-e", "console.error('fetching 12 packages'); setTimeout(() => {}, 20000)"] };
         var registration = CallAsync(spec, ["*"], startTimeoutMs: 5000);

@@ -14,7 +14,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     private static readonly string TooLong = new('x', (1024 * 1024) + 1);
 
     [Fact]
-    public async Task A_value_that_does_not_fit_is_refused_and_named()
+    public async Task Invalid_value_is_rejected_with_the_parameter_name()
     {
         foreach (var (method, path, member) in Places())
         {
@@ -29,7 +29,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     }
 
     [Fact]
-    public async Task A_name_that_a_record_does_not_have_is_refused_and_the_nearest_named()
+    public async Task Unknown_parameter_is_rejected_with_the_closest_known_name()
     {
         var places = Places().ToList();
         Assert.Contains(places, place => place.Path == "steps[0].");
@@ -53,7 +53,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     }
 
     [Fact]
-    public async Task What_the_api_returned_is_taken_back_whole()
+    public async Task Api_results_are_accepted_unchanged_as_parameters()
     {
         var session = await ResultAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } });
         var again = await ResultAsync("state.begin", new JsonObject { ["budget"] = session["budget"]!.DeepClone() });

@@ -33,7 +33,7 @@ public sealed class PersistentActorTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
-    public async Task Every_persistent_actor_refuses_what_it_could_not_write_and_works_again_without_a_restart()
+    public async Task Every_persistent_actor_reports_a_failed_write_and_recovers_without_a_restart()
     {
         await using var node = await LoopbackSite.StartAsync(site => site.MapPost("/{chainId:int}", AnswerAsNode));
         var options = new PeerOptions

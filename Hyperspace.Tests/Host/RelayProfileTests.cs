@@ -11,7 +11,7 @@ namespace Hyperspace.Tests.Host;
 public class RelayProfileTests
 {
     [Fact]
-    public async Task A_peer_with_a_relay_says_that_it_listens_there_and_is_reached_through_it()
+    public async Task Peer_with_a_relay_advertises_a_circuit_address_and_is_reachable_through_it()
     {
         var directories = (string[])[NewDirectory(), NewDirectory()];
         await using (
@@ -50,7 +50,7 @@ public class RelayProfileTests
     }
 
     [Fact]
-    public async Task A_relay_offers_no_tools()
+    public async Task Relay_rejects_tool_registration()
     {
         var directory = NewDirectory();
         await using (

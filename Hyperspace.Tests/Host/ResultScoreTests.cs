@@ -25,7 +25,7 @@ public class ResultScoreTests
     [InlineData("""{"twice":1,"twice":2}""", 1)]
     [InlineData("""{"half":"\ud800","list":[]}""", 1)]
     [InlineData("5", 1)]
-    public void A_result_is_worth_what_it_says(string json, double score)
+    public void Result_is_scored_by_its_content(string json, double score)
     {
         Assert.Equal(score, ResultScore.Of(true, "as text", json, Asked));
 
@@ -43,6 +43,6 @@ public class ResultScoreTests
     [InlineData("", """{"sum":5}""", 1)]
     [InlineData("Written.", null, 1)]
     [InlineData("{not json", null, 1)]
-    public void Who_says_nothing_may_have_done_it(string content, string? structured, double score) =>
+    public void Result_without_any_output_gets_the_silent_score(string content, string? structured, double score) =>
         Assert.Equal(score, ResultScore.Of(true, content, structured, ""));
 }

@@ -14,7 +14,7 @@ public sealed class StoredJsonTests
     [InlineData("true", JsonValueKind.True)]
     [InlineData("false", JsonValueKind.False)]
     [InlineData("null", JsonValueKind.Null)]
-    public void Stored_json_is_answered_as_json(string text, JsonValueKind kind)
+    public void Stored_json_is_returned_as_json(string text, JsonValueKind kind)
     {
         var json = ApiResults.Stored(text)!.Value;
 
@@ -31,5 +31,5 @@ public sealed class StoredJsonTests
     [InlineData("[page.md] a fox")]
     [InlineData("[page.md, a fox]")]
     [InlineData("{")]
-    public void Text_that_is_no_json_is_answered_as_a_string(string text) => Assert.Equal(text, ApiResults.Stored(text)!.Value.GetString());
+    public void Stored_text_that_is_not_json_is_returned_as_a_string(string text) => Assert.Equal(text, ApiResults.Stored(text)!.Value.GetString());
 }

@@ -11,13 +11,13 @@ public class IdentityBindingsTests
     private static readonly IdentityBinding Bound = IdentityBindings.Create(GoldenKeys.Keys, GoldenKeys.Wallet, Issued);
 
     [Fact]
-    public void The_bytes_of_a_binding_never_change()
+    public void Binding_serializes_to_the_golden_bytes()
     {
         Assert.Equal(GoldenKeys.Binding, Convert.ToHexStringLower(Bound.ToByteArray()));
     }
 
     [Fact]
-    public void The_frozen_binding_verifies_and_names_both_keys()
+    public void Golden_binding_verifies_and_identifies_both_keys()
     {
         var verified = IdentityBindings.Verify(IdentityBinding.Parser.ParseFrom(Convert.FromHexString(GoldenKeys.Binding)), out var reason);
         Assert.Equal("", reason);
@@ -46,7 +46,7 @@ public class IdentityBindingsTests
 
     [Theory]
     [MemberData(nameof(Changes))]
-    public void A_binding_with_a_changed_field_is_refused(string what, Action<IdentityBinding> change)
+    public void Binding_with_a_modified_field_is_rejected(string what, Action<IdentityBinding> change)
     {
         var changed = Bound.Clone();
         change(changed);
@@ -55,7 +55,7 @@ public class IdentityBindingsTests
     }
 
     [Fact]
-    public void Any_flipped_bit_is_refused() => Assert.All(GoldenKeys.EachBitFlipped(Bound.ToByteArray()), flipped => Assert.False(Verifies(flipped)));
+    public void Binding_with_any_flipped_bit_is_rejected() => Assert.All(GoldenKeys.EachBitFlipped(Bound.ToByteArray()), flipped => Assert.False(Verifies(flipped)));
 
     private static bool Verifies(byte[] bytes)
     {

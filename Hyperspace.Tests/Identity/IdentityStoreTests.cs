@@ -15,7 +15,7 @@ public sealed class IdentityStoreTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public void A_second_start_finds_the_identity_of_the_first()
+    public void Second_start_loads_the_same_identity()
     {
         var first = IdentityStore.LoadOrCreate(Data, _time);
         _time.Advance(TimeSpan.FromDays(1));
@@ -31,7 +31,7 @@ public sealed class IdentityStoreTests : IDisposable
 
     [SkippableFact]
     [UnsupportedOSPlatform("windows")]
-    public void Only_the_owner_can_read_what_is_written()
+    public void Identity_files_are_accessible_only_to_the_owner()
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows does not have Unix file modes.");
         IdentityStore.LoadOrCreate(Data, _time);
@@ -43,7 +43,7 @@ public sealed class IdentityStoreTests : IDisposable
     [UnsupportedOSPlatform("windows")]
     [InlineData("identity.key")]
     [InlineData("wallet.key")]
-    public void A_key_file_that_others_can_read_is_refused_with_the_command_that_closes_it(string file)
+    public void Key_file_readable_by_other_users_is_rejected_with_a_chmod_hint(string file)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows does not have Unix file modes.");
         IdentityStore.LoadOrCreate(Data, _time);
@@ -58,7 +58,7 @@ public sealed class IdentityStoreTests : IDisposable
     [InlineData("identity.key", "ed25519:zz61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60")]
     [InlineData("wallet.key", "secp256k1:0000000000000000000000000000000000000000000000000000000000000000")]
     [InlineData("wallet.key", "ed25519:9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60")]
-    public void A_damaged_key_file_is_named_and_left_alone(string file, string content)
+    public void Corrupt_key_file_is_reported_and_left_unchanged(string file, string content)
     {
         IdentityStore.LoadOrCreate(Data, _time);
         var path = Path.Combine(Data, file);
@@ -70,7 +70,7 @@ public sealed class IdentityStoreTests : IDisposable
     }
 
     [Fact]
-    public void A_key_with_one_digit_changed_no_longer_fits_its_binding()
+    public void Key_with_one_changed_digit_does_not_match_its_binding()
     {
         IdentityStore.LoadOrCreate(Data, _time);
         var path = Path.Combine(Data, "wallet.key");
@@ -82,7 +82,7 @@ public sealed class IdentityStoreTests : IDisposable
     }
 
     [Fact]
-    public void A_lost_binding_is_made_again_and_a_damaged_one_says_so()
+    public void Corrupt_binding_is_rejected_and_a_missing_binding_is_recreated()
     {
         var first = IdentityStore.LoadOrCreate(Data, _time);
         var path = Path.Combine(Data, "identity.binding");
@@ -93,7 +93,7 @@ public sealed class IdentityStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Many_starts_at_once_agree_on_one_identity()
+    public async Task Concurrent_starts_agree_on_one_identity()
     {
         // Repeat many times, because the race in which one start replaces another's key occurs in about 1 of 100 rounds.
         for (var round = 0; round < 100; round++)

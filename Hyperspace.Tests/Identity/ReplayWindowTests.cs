@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Identity;
 public class ReplayWindowTests
 {
     [Fact]
-    public void The_same_envelope_is_admitted_once()
+    public void Same_envelope_is_admitted_only_once()
     {
         var (window, first) = new ReplayWindow(10).Admit(Envelope("a", 1));
         Assert.Equal(ReplayVerdict.Newest, first);
@@ -15,7 +15,7 @@ public class ReplayWindowTests
     }
 
     [Fact]
-    public void An_older_one_of_the_same_author_and_type_is_late()
+    public void Older_envelope_with_the_same_author_and_type_is_late()
     {
         var window = new ReplayWindow(10).Admit(Envelope("a", 5)).Next;
         Assert.Equal(ReplayVerdict.Late, window.Admit(Envelope("b", 4)).Verdict);
@@ -25,7 +25,7 @@ public class ReplayWindowTests
     }
 
     [Fact]
-    public void A_forgotten_id_still_is_no_news()
+    public void Envelope_whose_id_was_evicted_is_still_late()
     {
         var window = new ReplayWindow(2);
         for (var i = 1; i <= 5; i++)
@@ -38,7 +38,7 @@ public class ReplayWindowTests
     }
 
     [Property]
-    public void It_is_bounded_and_never_takes_one_of_the_last_ids_again(byte[] ids)
+    public void Window_is_bounded_and_detects_replays_of_the_most_recent_ids(byte[] ids)
     {
         const int Capacity = 8;
         var window = new ReplayWindow(Capacity);

@@ -23,10 +23,10 @@ public class SignedEnvelopeTests
     );
 
     [Fact]
-    public void The_bytes_of_an_envelope_never_change() => Assert.Equal(GoldenKeys.Envelope, Convert.ToHexStringLower(Sealed.Bytes.Span));
+    public void Envelope_serializes_to_the_golden_bytes() => Assert.Equal(GoldenKeys.Envelope, Convert.ToHexStringLower(Sealed.Bytes.Span));
 
     [Fact]
-    public void The_frozen_envelope_opens()
+    public void Golden_envelope_opens_with_the_expected_fields()
     {
         var opened = SignedEnvelope.Open(Convert.FromHexString(GoldenKeys.Envelope), Now, out var reason);
         Assert.Equal("", reason);
@@ -60,7 +60,7 @@ public class SignedEnvelopeTests
 
     [Theory]
     [MemberData(nameof(Changes))]
-    public void An_envelope_with_a_changed_field_is_refused(string what, Action<Envelope> change)
+    public void Envelope_with_a_modified_field_is_rejected(string what, Action<Envelope> change)
     {
         var changed = Envelope.Parser.ParseFrom(Sealed.Bytes.Span);
         change(changed);
@@ -69,11 +69,11 @@ public class SignedEnvelopeTests
     }
 
     [ThoroughFact]
-    public void Any_flipped_bit_is_refused() =>
+    public void Envelope_with_any_flipped_bit_is_rejected() =>
         Assert.All(GoldenKeys.EachBitFlipped(Sealed.Bytes.ToArray()), flipped => Assert.Null(SignedEnvelope.Open(flipped, Now, out _)));
 
     [Property(MaxTest = 20)]
-    public void Any_envelope_opens_as_it_was_sealed_and_with_no_bit_flipped(byte[] payload, NonEmptyString type, ushort counter)
+    public void Arbitrary_envelope_round_trips_and_is_rejected_with_any_flipped_bit(byte[] payload, NonEmptyString type, ushort counter)
     {
         var name = Convert.ToHexString(Encoding.UTF8.GetBytes(type.Get));
         var envelope = SignedEnvelope.Seal(GoldenKeys.Keys, name[..Math.Min(name.Length, 100)], payload, new HybridTime(WallMs, counter));
@@ -84,14 +84,14 @@ public class SignedEnvelopeTests
     }
 
     [Property]
-    public void Random_bytes_are_refused_with_a_reason(byte[] bytes)
+    public void Random_bytes_are_rejected_with_a_reason(byte[] bytes)
     {
         Assert.Null(SignedEnvelope.Open(bytes, Now, out var reason));
         Assert.NotEqual("", reason);
     }
 
     [Fact]
-    public void An_expired_one_and_one_from_the_future_are_refused()
+    public void Expired_and_future_dated_envelopes_are_rejected()
     {
         Assert.NotNull(SignedEnvelope.Open(Sealed.Bytes, Now.AddHours(1), out _));
         Assert.Null(SignedEnvelope.Open(Sealed.Bytes, Now.AddHours(1).AddMilliseconds(1), out var expired));
@@ -102,7 +102,7 @@ public class SignedEnvelopeTests
     }
 
     [Fact]
-    public void An_oversized_one_is_neither_sealed_nor_opened()
+    public void Oversized_envelope_cannot_be_sealed_or_opened()
     {
         Assert.Throws<ArgumentException>(() =>
             SignedEnvelope.Seal(GoldenKeys.Keys, EnvelopeTypes.Trajectory, new byte[SignedEnvelope.MaxBytes], new HybridTime(WallMs, 0))
@@ -111,7 +111,7 @@ public class SignedEnvelopeTests
     }
 
     [Fact]
-    public void What_a_stranger_added_is_not_carried_on()
+    public void Unsigned_unknown_fields_are_stripped()
     {
         // Append field 99 (length-delimited, 3 bytes). The field is unknown, so the signature does not cover it.
         byte[] added = [.. Sealed.Bytes.Span, 0x9a, 0x06, 0x03, 1, 2, 3];

@@ -55,7 +55,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     [InlineData("asked for", """{"streaming":false}""")]
     [InlineData("HTTP+JSON", null)]
     [InlineData("0.3", null)]
-    public async Task An_agent_works_for_another_peer_and_is_paid(string way, string? capabilities)
+    public async Task Agent_is_called_and_paid_by_another_peer(string way, string? capabilities)
     {
         var pair = await pairs.ReadyAsync();
         using var http = new HttpClient();
@@ -97,7 +97,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     [InlineData("JSONRPC", true)]
     [InlineData("HTTP+JSON", true)]
     [InlineData("JSONRPC", false)]
-    public async Task The_official_client_completes_a_task_from_the_card_alone(string binding, bool isAnnouncedByAnother)
+    public async Task Official_client_completes_a_task_using_only_the_agent_card(string binding, bool isAnnouncedByAnother)
     {
         var pair = await pairs.ReadyAsync();
         var id = await AnnounceAsync(pair, partner.Url);
@@ -118,7 +118,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     }
 
     [SkippableFact]
-    public async Task A_client_of_version_0_3_completes_a_task_too()
+    public async Task Client_of_version_0_3_completes_a_task()
     {
         var pair = await pairs.ReadyAsync();
         var id = await AnnounceAsync(pair, partner.Url);
@@ -141,7 +141,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     }
 
     [SkippableFact]
-    public async Task An_agents_question_is_an_event_of_the_thread_and_a_command_answers_it()
+    public async Task Agent_question_is_a_thread_event_that_a_command_can_answer()
     {
         var pair = await pairs.ReadyAsync();
         var id = await AnnounceAsync(pair, partner.Url);
@@ -200,7 +200,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     }
 
     [SkippableFact]
-    public async Task A_client_of_the_Agent_Protocol_talks_to_an_agent_in_a_thread()
+    public async Task Agent_Protocol_client_holds_a_conversation_with_an_agent_in_a_thread()
     {
         var pair = await pairs.ReadyAsync();
         var id = await AnnounceAsync(pair, partner.Url);
@@ -228,7 +228,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     }
 
     [SkippableFact]
-    public async Task An_agent_that_costs_more_than_a_message_may_is_not_paid_and_the_answer_says_so()
+    public async Task Task_fails_with_the_price_when_the_agent_exceeds_the_message_budget()
     {
         var pair = await pairs.ReadyAsync();
         var card = new JsonObject
@@ -248,7 +248,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     }
 
     [SkippableFact]
-    public async Task A_call_that_ends_cancels_the_agents_task()
+    public async Task Timed_out_call_cancels_the_agents_task()
     {
         var pair = await pairs.ReadyAsync();
         var id = await AnnounceAsync(pair, partner.Url);
@@ -277,7 +277,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aPartner partner) : 
     }
 
     [SkippableFact]
-    public async Task An_agent_without_an_address_is_found_with_its_card_and_can_not_be_called()
+    public async Task Agent_without_an_address_is_discoverable_but_not_callable()
     {
         var pair = await pairs.ReadyAsync();
         var announced = (

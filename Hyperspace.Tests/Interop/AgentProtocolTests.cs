@@ -35,7 +35,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task The_client_of_LangGraph_runs_threads_and_keeps_items()
+    public async Task LangGraph_client_runs_threads_and_stores_items()
     {
         var missing = await NpmFolder.InstallAsync("agent-protocol");
         Skip.If(missing is not null, missing);
@@ -69,7 +69,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task The_client_of_LangGraph_follows_the_events_of_a_thread()
+    public async Task LangGraph_client_streams_thread_events()
     {
         var missing = await NpmFolder.InstallAsync("agent-protocol");
         Skip.If(missing is not null, missing);
@@ -93,7 +93,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_run_is_the_task_that_every_other_door_shows()
+    public async Task Run_is_visible_as_the_same_task_in_the_local_API_and_A2A()
     {
         var result = await PostAsync(
             "runs/wait",
@@ -115,7 +115,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_thread_takes_what_a_client_writes_and_is_there_after_its_runs()
+    public async Task Thread_keeps_client_updates_after_a_run()
     {
         var thread = (await PostAsync("threads", new { thread_id = "229c1834-bc04-4d90-8fd6-77f6b9ef1462" }))["thread_id"]!.GetValue<string>();
         using var again = await _http.PostAsJsonAsync("threads", new { thread_id = thread });
@@ -135,7 +135,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task Who_follows_a_thread_again_hears_what_came_after_the_last_event_that_it_has()
+    public async Task Resumed_thread_stream_continues_after_the_last_received_event()
     {
         var thread = (await PostAsync("threads", new { }))["thread_id"]!.GetValue<string>();
         await PostAsync($"threads/{thread}/runs/wait", new { agent_id = "shout", input = "hello" });
@@ -160,14 +160,14 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_run_ends_with_the_client_that_waits_for_it()
+    public async Task Run_is_canceled_when_the_waiting_client_disconnects()
     {
         var task = await LeaveAsync("cancel");
         await Eventually.SeenAsync(() => TaskAsync(task), seen => seen["status"]!.GetValue<string>() == "canceled");
     }
 
     [Fact]
-    public async Task A_run_goes_on_without_its_client_when_that_wants_it()
+    public async Task Run_continues_after_a_disconnect_when_the_client_requests_it()
     {
         var task = await LeaveAsync("continue");
         var work = await Eventually.SeenAsync(() => Task.FromResult(_agent.Tasks.FirstOrDefault()), seen => seen is not null);

@@ -19,7 +19,7 @@ public class AutoNatInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_js_server_understands_our_question_and_refuses_to_dial_loopback(int line)
+    public async Task Js_server_parses_our_request_and_refuses_to_dial_loopback(int line)
     {
         await using var peer = await js.StartAsync(line, new { autoNat = true });
         await using var us = await TestSwitch.StartAsync();
@@ -32,7 +32,7 @@ public class AutoNatInteropTests(JsPartner js)
     [SkippableTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task We_dial_a_js_peer_back_at_a_public_address(int line)
+    public async Task Server_dials_back_a_js_peer_at_a_public_address(int line)
     {
         var port = FreePublicPort();
         await using var us = await TestSwitch.StartAsync();

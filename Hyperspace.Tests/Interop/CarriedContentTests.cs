@@ -23,7 +23,7 @@ public sealed class CarriedContentTests(McpPartner partner, PaidPairFixture fixt
     }
 
     [ThoroughFact]
-    public async Task Content_blocks_of_a_paid_tool_arrive_as_its_server_wrote_them()
+    public async Task Content_blocks_of_a_paid_tool_arrive_unchanged()
     {
         var tools = await SellAsync(partner.Everything(), "get-tiny-image", "get-annotated-message", "get-resource-reference", "get-resource-links");
         var picture = await InvokeAsync(tools["get-tiny-image"]);
@@ -51,7 +51,7 @@ public sealed class CarriedContentTests(McpPartner partner, PaidPairFixture fixt
     }
 
     [ThoroughFact]
-    public async Task A_large_picture_passes_whole_and_the_command_line_saves_it_over_no_other_file()
+    public async Task Large_image_arrives_intact_and_the_CLI_saves_it_without_overwriting_files()
     {
         var picture = RandomNumberGenerator.GetBytes(2 * 1024 * 1024);
         var original = Path.Combine(_folder.FullName, "photo.png");

@@ -20,7 +20,7 @@ public class ChannelOnChainTests
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [ThoroughFact]
-    public async Task A_channel_is_funded_paid_over_topped_up_and_closed_to_the_unit()
+    public async Task Channel_is_funded_used_topped_up_and_closed_with_exact_balances()
     {
         await using var chain = await LocalChain.StartAsync(808080);
         await chain.GiveAsync(ChannelPair.Payer.Wallet.Address, Tokens);

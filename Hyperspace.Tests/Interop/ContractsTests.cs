@@ -8,7 +8,7 @@ public class ContractsTests
     private static readonly TimeSpan CompileTimeout = TimeSpan.FromMinutes(2);
 
     [ThoroughFact]
-    public async Task The_artefacts_are_what_the_sources_compile_to()
+    public async Task Checked_in_artifacts_match_the_compiled_sources()
     {
         var missing = await NpmFolder.InstallAsync(Contracts.Folder);
         Skip.If(missing is not null, missing);

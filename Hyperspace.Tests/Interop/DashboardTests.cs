@@ -12,7 +12,7 @@ public sealed class DashboardTests
     private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome"];
 
     [ThoroughFact]
-    public async Task The_files_that_peers_serve_are_those_that_the_source_gives()
+    public async Task Served_files_match_a_fresh_build_of_the_sources()
     {
         const string source = "../../../dashboard";
         var missing = await NpmFolder.InstallAsync(source);
@@ -43,7 +43,7 @@ public sealed class DashboardTests
     }
 
     [ThoroughFact]
-    public async Task A_seller_offers_a_tool_sees_it_sold_changes_its_price_and_withdraws_it()
+    public async Task Seller_offers_a_tool_sees_a_sale_changes_the_price_and_withdraws_the_tool()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
         Skip.IfNot(folders.Any(f => Names.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");

@@ -20,7 +20,7 @@ public class EchoInteropTests(JsPartner js)
     [InlineData(3, 64 << 10)]
     [InlineData(3, 1 << 20)]
     [InlineData(3, 16 << 20)]
-    public async Task Bytes_come_back_both_ways_over_a_half_closed_stream(int line, int bytes)
+    public async Task Bytes_are_echoed_in_both_directions_over_a_half_closed_stream(int line, int bytes)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();
@@ -45,7 +45,7 @@ public class EchoInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Many_round_trips_go_over_one_stream(int line)
+    public async Task One_stream_carries_many_round_trips(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();

@@ -14,7 +14,7 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
 
     [SkippableTheory]
     [MemberData(nameof(ChainIds))]
-    public async Task An_authorization_opens_its_channel_and_no_other(ulong chainId)
+    public async Task Authorization_opens_only_the_channel_that_it_was_signed_for(ulong chainId)
     {
         var chain = await anvil.ChainAsync(chainId);
         var at = await EscrowChannelFixture.PrepareAsync(chain, "authorized" + chainId);
@@ -68,7 +68,7 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
 
     [SkippableTheory]
     [MemberData(nameof(ChainIds))]
-    public async Task An_authorization_tops_up_its_channel_once_and_no_other(ulong chainId)
+    public async Task Authorization_tops_up_only_its_own_channel_and_only_once(ulong chainId)
     {
         var chain = await anvil.ChainAsync(chainId);
         var at = await EscrowChannelFixture.OpenAsync(chain, "topped up" + chainId, Deposit);
@@ -87,7 +87,7 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
     }
 
     [SkippableFact]
-    public async Task An_authorization_that_has_ended_opens_nothing()
+    public async Task Expired_authorization_does_not_open_a_channel()
     {
         var chain = await anvil.ChainAsync(808080);
         var at = await EscrowChannelFixture.PrepareAsync(chain, "late");
@@ -101,7 +101,7 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
     }
 
     [SkippableFact]
-    public async Task A_token_that_takes_a_fee_or_calls_back_gets_nothing_out()
+    public async Task Fee_charging_or_reentrant_token_cannot_drain_the_escrow()
     {
         var chain = await anvil.ChainAsync(808080);
         var at = await EscrowChannelFixture.PrepareAsync(chain, "hostile");

@@ -14,7 +14,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
 
     [SkippableTheory]
     [MemberData(nameof(ChainIds))]
-    public async Task A_channel_pays_what_was_vouched_and_refunds_the_rest_to_the_unit(ulong chainId)
+    public async Task Channel_pays_the_voucher_amount_and_refunds_the_exact_remainder(ulong chainId)
     {
         var at = await EscrowChannelFixture.OpenAsync(await anvil.ChainAsync(chainId), "life" + chainId, Deposit);
         Assert.Equal(ChannelIdOf(at), at.Id);
@@ -37,7 +37,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
 
     [SkippableTheory]
     [MemberData(nameof(ChainIds))]
-    public async Task A_payer_gets_the_rest_back_after_the_grace_and_not_before(ulong chainId)
+    public async Task Payer_can_withdraw_the_remainder_only_after_the_grace_period(ulong chainId)
     {
         var at = await EscrowChannelFixture.OpenAsync(await LocalChain.StartAsync(chainId), "grace" + chainId, Deposit);
         await using var chain = at.Chain;
@@ -64,7 +64,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
     }
 
     [SkippableFact]
-    public async Task A_top_up_cancels_a_close_request()
+    public async Task Top_up_cancels_a_close_request()
     {
         var at = await EscrowChannelFixture.OpenAsync(await anvil.ChainAsync(808080), "again", Deposit);
         await at.PayerSends(EscrowCalls.RequestClose(at.Id));
@@ -76,7 +76,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
 
     [SkippableTheory]
     [MemberData(nameof(ChainIds))]
-    public async Task Only_the_voucher_of_this_channel_chain_and_contract_counts(ulong chainId)
+    public async Task Voucher_is_valid_only_for_its_channel_chain_and_contract(ulong chainId)
     {
         var chain = await anvil.ChainAsync(chainId);
         var at = await EscrowChannelFixture.OpenAsync(chain, "forged" + chainId, Deposit);
@@ -110,7 +110,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
 
     [SkippableTheory]
     [MemberData(nameof(ChainIds))]
-    public async Task A_salt_opens_one_channel_for_ever(ulong chainId)
+    public async Task Salt_cannot_be_reused_even_after_the_channel_is_closed(ulong chainId)
     {
         var at = await EscrowChannelFixture.OpenAsync(await anvil.ChainAsync(chainId), "salt" + chainId, Deposit);
         await at.PayerSends(TokenCalls.Approve(at.Escrow.Span, Deposit), at.Token);
@@ -124,7 +124,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
 
     [SkippableTheory]
     [MemberData(nameof(ChainIds))]
-    public async Task A_delegate_signs_for_the_payer_and_the_payer_no_longer(ulong chainId)
+    public async Task Delegate_replaces_the_payer_as_the_voucher_signer(ulong chainId)
     {
         var chain = await anvil.ChainAsync(chainId);
         var signer = await chain.WalletAsync("delegate");
@@ -136,7 +136,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
 
     [SkippableTheory]
     [MemberData(nameof(ChainIds))]
-    public async Task Both_domains_are_what_their_clients_sign(ulong chainId)
+    public async Task Both_escrows_use_the_EIP712_domain_that_their_clients_sign(ulong chainId)
     {
         var chain = await anvil.ChainAsync(chainId);
         foreach (

@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Interop;
 public sealed class ExamplesTests(TypeScriptSdk sdk)
 {
     [ThoroughFact]
-    public async Task A_question_is_researched_step_by_step_by_agents_at_three_peers()
+    public async Task Research_example_completes_its_plan_across_three_peers()
     {
         sdk.MustBeThere();
         var folder = Path.GetFullPath(Path.Combine(TypeScriptSdk.Source, "..", "..", "examples", "research"));

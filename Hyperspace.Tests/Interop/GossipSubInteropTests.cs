@@ -15,7 +15,7 @@ public class GossipSubInteropTests(JsPartner js)
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(3, false)]
-    public async Task Messages_of_every_size_cross_both_ways_whoever_dials(int line, bool weDial)
+    public async Task Messages_of_every_size_are_delivered_both_ways_regardless_of_which_side_dials(int line, bool weDial)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await GossipPeer.StartAsync();
@@ -47,7 +47,7 @@ public class GossipSubInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Js_subscribes_late_leaves_and_comes_back(int line)
+    public async Task Js_peer_subscribes_late_unsubscribes_and_resubscribes(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await GossipPeer.StartAsync();
@@ -73,7 +73,7 @@ public class GossipSubInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Messages_of_every_size_are_pulled_by_id_both_ways_when_there_is_no_mesh(int line)
+    public async Task Messages_of_every_size_are_pulled_by_id_both_ways_without_a_mesh(int line)
     {
         // With flood publishing off and a mesh size of zero, messages can travel only by IHAVE and IWANT.
         await using var peer = await js.StartAsync(
@@ -127,7 +127,7 @@ public class GossipSubInteropTests(JsPartner js)
     }
 
     [SkippableFact]
-    public async Task Both_lines_hear_each_other_through_us()
+    public async Task Messages_are_forwarded_between_both_js_versions()
     {
         await using var older = await js.StartAsync(2);
         await using var newer = await js.StartAsync(3);
@@ -151,7 +151,7 @@ public class GossipSubInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_thousand_messages_reach_js_whole_and_leave_us_in_good_standing(int line)
+    public async Task Thousand_messages_reach_a_js_peer_once_each_without_a_score_penalty(int line)
     {
         const int Count = 1000;
         await using var peer = await js.StartAsync(line);

@@ -16,7 +16,7 @@ public class GossipSubV12InteropTests(JsPartner js)
     private static readonly object Options = new { gossip = new { mcacheLength = 60, mcacheGossip = 3 } };
 
     [ThoroughFact]
-    public async Task Js_is_told_at_once_that_a_large_message_has_come()
+    public async Task IDONTWANT_for_a_large_message_is_sent_before_validation_completes()
     {
         await using var bringer = await js.StartAsync(3, Options);
         await using var other = await js.StartAsync(3, Options);
@@ -37,7 +37,7 @@ public class GossipSubV12InteropTests(JsPartner js)
     }
 
     [ThoroughFact]
-    public async Task A_copy_that_js_does_not_want_is_not_sent_to_it()
+    public async Task Message_is_not_forwarded_to_a_js_peer_that_sent_IDONTWANT()
     {
         await using var author = await js.StartAsync(3, Options);
         await using var refuser = await js.StartAsync(3, Options);
@@ -65,7 +65,7 @@ public class GossipSubV12InteropTests(JsPartner js)
     }
 
     [ThoroughFact]
-    public async Task A_prune_of_js_with_peer_exchange_leads_us_to_the_peer_that_it_introduces()
+    public async Task Prune_with_peer_exchange_from_js_connects_us_to_the_suggested_peer()
     {
         var full = new
         {
@@ -98,7 +98,7 @@ public class GossipSubV12InteropTests(JsPartner js)
     }
 
     [ThoroughFact]
-    public async Task Twenty_js_peers_around_one_of_ours_hear_each_other_and_us()
+    public async Task Twenty_js_peers_connected_to_one_local_peer_receive_every_message()
     {
         const int Count = 20;
         await using var host = await js.StartAsync(3);

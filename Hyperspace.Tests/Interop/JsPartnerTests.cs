@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Interop;
 public class JsPartnerTests(JsPartner js)
 {
     [SkippableFact]
-    public async Task The_two_version_lines_dial_and_echo_each_other()
+    public async Task Both_js_versions_connect_and_echo_to_each_other()
     {
         await using var older = await js.StartAsync(2);
         await using var newer = await js.StartAsync(3);
@@ -17,7 +17,7 @@ public class JsPartnerTests(JsPartner js)
     }
 
     [ThoroughFact]
-    public async Task A_failing_command_says_what_failed()
+    public async Task Failed_command_throws_with_the_command_name()
     {
         await using var peer = await js.StartAsync(3);
         var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => peer.CallAsync("dial", new { ma = "/ip4/127.0.0.1/tcp/1" }));

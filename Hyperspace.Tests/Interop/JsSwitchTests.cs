@@ -9,7 +9,7 @@ public class JsSwitchTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Js_dials_us_and_both_identify_ping_and_echo(int line)
+    public async Task Inbound_connection_from_js_supports_identify_ping_and_echo(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();
@@ -23,7 +23,7 @@ public class JsSwitchTests(JsPartner js)
     [SkippableTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task We_dial_js_and_both_identify_ping_and_echo(int line)
+    public async Task Outbound_connection_to_js_supports_identify_ping_and_echo(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();
@@ -39,7 +39,7 @@ public class JsSwitchTests(JsPartner js)
     [InlineData(2, false, true)]
     [InlineData(3, true, false)]
     [InlineData(3, false, true)]
-    public async Task Without_early_muxers_on_one_side_the_muxer_is_negotiated(int line, bool oursEarly, bool theirsEarly)
+    public async Task Muxer_is_negotiated_when_one_side_disables_early_muxer_selection(int line, bool oursEarly, bool theirsEarly)
     {
         await using var peer = await js.StartAsync(line, new { earlyMuxer = theirsEarly });
         foreach (var weDial in (bool[])[true, false])
@@ -56,7 +56,7 @@ public class JsSwitchTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Pushes_of_new_protocols_are_learnt_both_ways(int line)
+    public async Task Identify_push_announces_new_protocols_in_both_directions(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();
@@ -75,7 +75,7 @@ public class JsSwitchTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Simultaneous_dials_leave_two_connections_that_work_and_one_may_end(int line)
+    public async Task Simultaneous_dials_work_in_both_directions_and_report_one_disconnect(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();
@@ -92,7 +92,7 @@ public class JsSwitchTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_protocol_that_js_does_not_speak_is_refused_and_the_connection_lives_on(int line)
+    public async Task Protocol_unsupported_by_js_is_rejected_and_the_connection_stays_open(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();
@@ -103,7 +103,7 @@ public class JsSwitchTests(JsPartner js)
     }
 
     [ThoroughFact]
-    public async Task A_js_process_that_dies_is_reported_as_disconnected()
+    public async Task Killed_js_process_is_reported_as_disconnected()
     {
         var peer = await js.StartAsync(3);
         await using var us = await TestSwitch.StartAsync();

@@ -26,7 +26,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task We_find_a_js_peer_through_another_and_it_finds_us(int line)
+    public async Task Local_and_js_peers_find_each_other_through_another_js_peer(int line)
     {
         var (near, far) = (await JsAsync(line), await JsAsync(line));
         var (us, dht) = await UsAsync();
@@ -44,7 +44,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_js_peer_finds_another_through_us(int line)
+    public async Task Js_peer_finds_another_js_peer_through_the_local_peer(int line)
     {
         var (one, two) = (await JsAsync(line), await JsAsync(line));
         var (us, dht) = await UsAsync();
@@ -58,7 +58,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Providers_are_found_both_ways(int line)
+    public async Task Providers_are_found_in_both_directions(int line)
     {
         var (near, far) = (await JsAsync(line), await JsAsync(line));
         var (us, dht) = await UsAsync();
@@ -84,7 +84,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Records_are_put_and_got_both_ways(int line)
+    public async Task Records_are_stored_and_retrieved_in_both_directions(int line)
     {
         var (near, far) = (await JsAsync(line), await JsAsync(line));
         var (us, dht) = await UsAsync();
@@ -107,7 +107,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_record_that_js_puts_is_held_here_and_one_that_our_validator_refuses_is_not()
+    public async Task Record_from_js_is_stored_only_if_it_passes_validation()
     {
         var peer = await JsAsync(3);
         var (us, dht) = await UsAsync();
@@ -129,7 +129,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_newer_record_of_ours_replaces_the_one_that_js_holds(int line)
+    public async Task Newer_local_record_replaces_the_record_stored_by_js(int line)
     {
         var peer = await JsAsync(line, new { records = "plus" });
         var (us, dht) = await UsAsync();
@@ -145,7 +145,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_newer_record_of_js_replaces_the_one_held_here_and_an_older_does_not(int line)
+    public async Task Newer_record_from_js_replaces_the_local_record_but_an_older_one_does_not(int line)
     {
         var (near, far) = (await JsAsync(line, new { records = "plus" }), await JsAsync(line, new { records = "plus" }));
         var (us, dht) = await UsAsync();
@@ -168,7 +168,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_record_that_js_refuses_is_not_held_there(int line)
+    public async Task Record_rejected_by_js_is_not_stored_there(int line)
     {
         var peer = await JsAsync(line, new { records = "plus" });
         var (us, dht) = await UsAsync(validator: new AnyValidator());
@@ -190,7 +190,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_bad_record_that_js_holds_is_not_got(int line)
+    public async Task Invalid_record_stored_by_js_is_not_returned(int line)
     {
         var peer = await JsAsync(line);
         var (us, dht) = await UsAsync();
@@ -203,7 +203,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     [SkippableTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_client_of_ours_stands_in_no_table_of_js_and_a_server_that_becomes_one_leaves_it(int line)
+    public async Task Client_mode_withdraws_the_DHT_protocol_from_js_and_server_mode_restores_it(int line)
     {
         var peer = await JsAsync(line);
         var (us, dht) = await UsAsync();
@@ -223,7 +223,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Five_of_js_and_five_of_ours_are_one_network_with_a_protocol_of_its_own()
+    public async Task Five_js_and_five_local_peers_form_one_network_on_a_custom_protocol()
     {
         const string Protocol = "/other/kad/1.0.0";
         var theirs = await Task.WhenAll(((int[])[2, 3, 3, 2, 3]).Select(line => JsAsync(line, new { records = "plus", kadProtocol = Protocol })));
@@ -270,7 +270,7 @@ public sealed class KademliaInteropTests(JsPartner js) : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task Both_version_lines_and_we_are_one_network()
+    public async Task Both_js_versions_share_records_through_the_local_peer()
     {
         var (older, newer) = (await JsAsync(2), await JsAsync(3));
         var (us, dht) = await UsAsync();

@@ -92,7 +92,7 @@ public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClien
     [InlineData("langchain")]
     [InlineData("ai-sdk")]
     [InlineData("openai-agents")]
-    public async Task The_whole_cycle_runs(string client)
+    public async Task Client_completes_the_find_call_report_and_recall_cycle(string client)
     {
         var server = new JsonObject { ["command"] = "dotnet", ["args"] = new JsonArray(Program, "mcp", "--data", partner.Peer.DataDirectory) };
         var http = new JsonObject
@@ -111,7 +111,7 @@ public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClien
     }
 
     [ThoroughFact]
-    public async Task The_client_of_the_Tasks_extension_gets_a_task_and_its_answer()
+    public async Task Tasks_extension_client_receives_a_task_and_its_result()
     {
         await using var agent = await TaskAgent.ServeAsync(partner.Peer.Api, partner.Peer.Token, "shout", (_, task) =>
             Task.FromResult<JsonNode?>(task["task"]!.GetValue<string>() is not "wait" and var text ? text.ToUpperInvariant() : null)
@@ -123,7 +123,7 @@ public class McpClientsTests(McpClientsPartner partner) : IClassFixture<McpClien
     }
 
     [ThoroughFact]
-    public async Task The_inspector_lists_and_calls_with_a_process_for_each_call()
+    public async Task Inspector_lists_and_calls_tools_with_one_process_per_call()
     {
         string[] server = ["--cli", "dotnet", Program, "mcp", "--data", partner.Peer.DataDirectory];
         const string Inspector = "node_modules/@modelcontextprotocol/inspector/clients/launcher/build/index.js";

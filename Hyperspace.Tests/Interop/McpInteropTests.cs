@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Interop;
 public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
 {
     [SkippableFact]
-    public async Task Server_everything_lists_and_answers_over_stdio()
+    public async Task Server_everything_tools_are_listed_and_called_over_stdio()
     {
         await using var bridge = new McpBridge();
         var names = await bridge.RegisterAsync(partner.Everything());
@@ -25,7 +25,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task Server_everything_lists_and_answers_over_streamable_http()
+    public async Task Server_everything_tools_are_listed_and_called_over_streamable_http()
     {
         await using var server = await partner.StartHttpAsync();
         await using var bridge = new McpBridge();
@@ -35,7 +35,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [ThoroughFact]
-    public async Task A_restarted_http_server_is_used_again()
+    public async Task Bridge_reconnects_to_a_restarted_http_server()
     {
         await using var bridge = new McpBridge();
         string echo;
@@ -75,7 +75,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task Bad_parameters_are_found_by_the_servers_own_schema_before_a_call()
+    public async Task Invalid_parameters_are_rejected_by_the_servers_schema_before_the_call()
     {
         await using var bridge = new McpBridge();
         var names = await bridge.RegisterAsync(partner.Everything());
@@ -94,7 +94,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [ThoroughFact]
-    public async Task A_slow_tool_is_cancelled_at_the_deadline_and_the_server_serves_on()
+    public async Task Slow_tool_is_canceled_at_the_deadline_and_the_server_stays_usable()
     {
         await using var bridge = new McpBridge();
         var names = await bridge.RegisterAsync(partner.Everything());
@@ -107,7 +107,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [ThoroughFact]
-    public async Task A_killed_server_is_started_again_by_the_next_call()
+    public async Task Killed_server_is_restarted_by_the_next_call()
     {
         await using var bridge = new McpBridge();
         var spec = partner.Everything();
@@ -125,7 +125,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task The_servers_process_ends_with_the_bridge()
+    public async Task Server_process_exits_when_the_bridge_is_disposed()
     {
         int id;
         await using (var bridge = new McpBridge())
@@ -150,7 +150,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     [InlineData("twice", true, "said twice")]
     [InlineData("not-utf8", true, "seen ")]
     [InlineData("wrong-id", true, "mine")]
-    public async Task A_malformed_answer_is_a_clear_result_and_the_next_call_works(string tool, bool ok, string expected)
+    public async Task Malformed_response_yields_a_clear_result_and_the_next_call_succeeds(string tool, bool ok, string expected)
     {
         await using var bridge = new McpBridge();
         await bridge.RegisterAsync(partner.Node("odd-server.mjs"));
@@ -172,7 +172,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     [InlineData("wrong-shape", false, "Invalid result from the MCP server")]
     [InlineData("no-result", false, "Invalid result from the MCP server")]
     [InlineData("odd-blocks", true, "seen")]
-    public async Task An_odd_answer_touches_no_other_call_of_the_same_server(string tool, bool ok, string expected)
+    public async Task Malformed_response_over_stdio_does_not_affect_concurrent_calls(string tool, bool ok, string expected)
     {
         await using var bridge = new McpBridge();
         var spec = partner.Node("odd-server.mjs");
@@ -185,7 +185,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_same_goes_for_answers_over_http(bool byEvents)
+    public async Task Malformed_response_over_http_does_not_affect_concurrent_calls(bool byEvents)
     {
         await using var server = await partner.StartOddAsync(byEvents ? [("EVENTS", "1")] : []);
         await using var bridge = new McpBridge();
@@ -199,7 +199,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task An_answer_that_never_comes_ends_at_the_deadline()
+    public async Task Call_without_a_response_is_canceled_at_the_deadline()
     {
         await using var bridge = new McpBridge();
         await bridge.RegisterAsync(partner.Node("odd-server.mjs"));
@@ -212,7 +212,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     [InlineData("""{"type":"objekt"}""")]
     [InlineData("5")]
     [InlineData("null")]
-    public async Task A_tool_whose_schema_is_none_is_left_out(string schema)
+    public async Task Tool_with_an_invalid_schema_is_skipped(string schema)
     {
         await using var bridge = new McpBridge();
         var names = await bridge.RegisterAsync(partner.Node("odd-server.mjs", schema));
@@ -221,7 +221,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task A_failure_keeps_its_structured_content()
+    public async Task Failed_call_keeps_its_structured_content()
     {
         await using var bridge = new McpBridge();
         await bridge.RegisterAsync(partner.Node("odd-server.mjs"));
@@ -231,7 +231,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task A_tool_that_changes_after_its_registration_is_blocked_until_registered_again()
+    public async Task Tool_that_changes_after_registration_is_blocked_until_it_is_registered_again()
     {
         await using var bridge = new McpBridge();
         var spec = partner.Node("odd-server.mjs");
@@ -254,7 +254,7 @@ public class McpInteropTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task A_command_that_is_not_there_is_refused_with_its_name()
+    public async Task Missing_command_is_rejected_with_its_name()
     {
         await using var bridge = new McpBridge();
         var spec = new McpServerSpec("stdio://no-such-command-here", [], new Dictionary<string, string>());

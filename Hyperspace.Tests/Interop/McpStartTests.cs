@@ -11,7 +11,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(30);
 
     [SkippableFact]
-    public async Task A_server_that_ends_at_server_discover_serves()
+    public async Task Server_that_exits_on_server_discover_is_usable()
     {
         await using var bridge = new McpBridge();
         var names = await bridge.RegisterAsync(partner.Cortex());
@@ -25,7 +25,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     [ThoroughTheory]
     [InlineData(0)]
     [InlineData(6000)]
-    public async Task A_tool_answers_the_same_however_fast_its_server_starts(int milliseconds)
+    public async Task Tool_result_does_not_depend_on_the_servers_startup_time(int milliseconds)
     {
         await using var bridge = new McpBridge();
         await bridge.RegisterAsync(partner.Node("modern-server.mjs", "stdio", "serve", $"{milliseconds}"));
@@ -33,7 +33,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task A_server_that_refuses_initialize_is_asked_by_server_discover()
+    public async Task Handshake_falls_back_to_server_discover_when_initialize_is_rejected()
     {
         await using var bridge = new McpBridge();
         await bridge.RegisterAsync(partner.Node("modern-server.mjs", "stdio", "reject"));
@@ -43,7 +43,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     [SkippableTheory]
     [InlineData("serve", """{"result":["a","b"]}""")]
     [InlineData("reject", """["a","b"]""")]
-    public async Task The_same_goes_for_servers_over_http(string legacy, string expected)
+    public async Task Http_server_is_usable_whether_it_accepts_or_rejects_initialize(string legacy, string expected)
     {
         await using var server = await partner.StartModernAsync(legacy);
         await using var bridge = new McpBridge();
@@ -53,7 +53,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task A_server_of_2024_is_reached_by_server_sent_events()
+    public async Task Server_of_the_2024_revision_is_reached_over_server_sent_events()
     {
         await using var server = await partner.StartHttpAsync(transport: "sse");
         await using var bridge = new McpBridge();
@@ -65,7 +65,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     [SkippableTheory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_server_that_breaks_off_its_first_requests_is_asked_again(int failures)
+    public async Task Handshake_is_retried_when_the_server_aborts_the_first_requests(int failures)
     {
         await using var server = await partner.StartOddAsync(("FAILURES", $"{failures}"));
         await using var bridge = new McpBridge();
@@ -74,7 +74,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task Headers_reach_a_server_and_are_told_to_nobody()
+    public async Task Headers_are_sent_to_the_server_and_do_not_appear_in_errors()
     {
         await using var server = await partner.StartModernAsync("serve", "the-token");
         await using var bridge = new McpBridge();
@@ -88,7 +88,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task What_a_server_says_when_it_ends_is_told_without_its_secrets()
+    public async Task Output_of_an_exited_server_is_reported_with_secrets_redacted()
     {
         await using var bridge = new McpBridge();
         var spec = new McpServerSpec(
@@ -104,7 +104,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [ThoroughFact]
-    public async Task While_a_server_starts_calls_and_registrations_are_told_so_and_it_goes_on()
+    public async Task Calls_and_registrations_report_a_starting_server_while_its_startup_continues()
     {
         var time = new FakeTimeProvider();
         await using var bridge = new McpBridge(time);
@@ -126,7 +126,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     }
 
     [SkippableFact]
-    public async Task A_server_that_is_registered_again_as_it_is_keeps_its_process()
+    public async Task Registering_an_unchanged_server_again_keeps_its_process()
     {
         await using var bridge = new McpBridge();
         var spec = partner.Node("odd-server.mjs");
@@ -141,7 +141,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     [SkippableTheory]
     [InlineData("serve")]
     [InlineData("reject")]
-    public async Task A_server_is_told_of_a_cancelled_call(string legacy)
+    public async Task Stdio_server_is_notified_of_a_canceled_call(string legacy)
     {
         await using var bridge = new McpBridge();
         await bridge.RegisterAsync(partner.Node("modern-server.mjs", "stdio", legacy));
@@ -151,7 +151,7 @@ public class McpStartTests(McpPartner partner) : IClassFixture<McpPartner>
     [SkippableTheory]
     [InlineData("serve")]
     [InlineData("reject")]
-    public async Task So_is_one_over_http(string legacy)
+    public async Task Http_server_is_notified_of_a_canceled_call(string legacy)
     {
         await using var server = await partner.StartModernAsync(legacy);
         await using var bridge = new McpBridge();

@@ -11,7 +11,7 @@ public class MdnsInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task We_find_js_peers_and_they_find_us(int line)
+    public async Task Local_and_js_peers_discover_each_other(int line)
     {
         var options = Multicast.OnLoopback();
         await using var us = await TestSwitch.StartAsync();

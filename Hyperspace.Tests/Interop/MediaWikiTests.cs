@@ -14,7 +14,7 @@ public sealed class MediaWikiTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [SkippableFact]
-    public async Task A_wiki_is_searched_read_and_cited()
+    public async Task Wiki_is_searched_read_and_cited()
     {
         Skip.IfNot(Directory.Exists(Program), $"MediaWiki is not installed in {Program}.");
         var url = $"http://127.0.0.1:{PaidPair.FreePort()}";

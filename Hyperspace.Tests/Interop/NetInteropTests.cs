@@ -11,7 +11,7 @@ public class NetInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task The_program_and_a_js_peer_measure_gossip_and_keep_records_with_each_other(int line)
+    public async Task Net_command_and_js_peer_interoperate_on_ping_echo_perf_gossip_and_DHT_records(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await NetProcess.StartAsync();

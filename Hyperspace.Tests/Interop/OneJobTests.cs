@@ -32,7 +32,7 @@ public sealed class OneJobTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_one_client_begins_another_sees_and_a_third_calls_off()
+    public async Task Task_started_over_one_protocol_is_visible_and_cancelable_over_the_others()
     {
         Func<string, Task<string>>[] begin = [DelegateAsync, SendAsync, RunAsync];
         Func<string, Task<string>>[] look =
@@ -57,7 +57,7 @@ public sealed class OneJobTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_client_that_takes_tasks_gets_the_answer_with_the_task_and_another_one_waits_for_it()
+    public async Task Client_with_task_support_polls_for_the_result_and_a_client_without_it_waits()
     {
         var id = await DelegateAsync("hello");
         var ended = await Eventually.SeenAsync(async () => (await McpAsync("tasks/get", id))["result"]!, task => task["status"]!.ToString() != "working");

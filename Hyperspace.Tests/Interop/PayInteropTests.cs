@@ -38,7 +38,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
 
     [ThoroughTheory]
     [MemberData(nameof(Wires))]
-    public async Task An_unmodified_client_pays_and_it_arrives_on_chain_to_the_unit(string wire)
+    public async Task Unmodified_client_pays_and_the_exact_amount_settles_on_chain(string wire)
     {
         var (chain, peer) = await StartAsync();
         var label = "pay-" + wire;
@@ -68,7 +68,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
     [ThoroughTheory]
     [InlineData("mppx")]
     [InlineData("x402")]
-    public async Task A_page_in_a_browser_buys_with_a_clock_that_is_45_seconds_ahead(string wire)
+    public async Task Browser_client_with_a_clock_45_seconds_ahead_can_pay(string wire)
     {
         var (chain, peer) = await StartAsync();
         await chain.WalletAsync("page", Funds);
@@ -78,21 +78,21 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
     }
 
     [ThoroughFact]
-    public async Task The_code_of_the_page_buys_usdc_on_base_with_plain_settings()
+    public async Task Documented_client_code_pays_in_USDC_on_Base_with_default_settings()
     {
         var (chain, peer) = await StartAsync(8453, chain => chain.PoseAsAsync("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "USD Coin"));
         await BuyAsync(chain, peer, PaymentsPageTests.ClientCode().Take(3), 1500);
     }
 
     [ThoroughFact]
-    public async Task The_code_of_the_page_buys_for_more_than_a_dollar_in_a_token_that_nobody_knows()
+    public async Task Documented_client_code_pays_more_than_one_dollar_in_a_custom_token()
     {
         var (chain, peer) = await StartAsync(price: 1_500_000);
         await BuyAsync(chain, peer, PaymentsPageTests.ClientCode().Skip(3), 1_500_000);
     }
 
     [ThoroughFact]
-    public async Task A_client_without_the_money_gets_nothing()
+    public async Task Client_with_insufficient_funds_gets_status_402()
     {
         var (chain, peer) = await StartAsync();
         await chain.WalletAsync("poor", 1499);
@@ -102,7 +102,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
     }
 
     [ThoroughFact]
-    public async Task An_unmodified_mppx_session_pays_a_stream_by_the_token_and_gets_the_remainder_back()
+    public async Task Unmodified_mppx_session_pays_per_streamed_token_and_is_refunded_the_remainder()
     {
         const int Tokens = 20;
         const ulong PerToken = 100;

@@ -27,7 +27,7 @@ public sealed class PayServersTests(AnvilPartner anvil) : IClassFixture<AnvilPar
     [InlineData("mppx-server.mjs", "mpp", "mppx")]
     [InlineData("mppx-server.mjs", "mpp", "mppx-0.11")]
     [InlineData("x402-server.mjs", "x402", "")]
-    public async Task A_peer_pays_an_unmodified_server(string script, string wire, string package)
+    public async Task Peer_pays_an_unmodified_server_within_the_session_budget(string script, string wire, string package)
     {
         var chain = await anvil.ChainAsync(808080);
         await using var server = await PayServerPartner.StartAsync(script, chain, package);
@@ -79,7 +79,7 @@ public sealed class PayServersTests(AnvilPartner anvil) : IClassFixture<AnvilPar
     }
 
     [ThoroughFact]
-    public async Task The_fetch_verb_of_a_whole_peer_pays_and_says_so()
+    public async Task Fetch_command_pays_up_to_the_maximum_price_and_prints_the_receipt()
     {
         var chain = await anvil.ChainAsync(808080);
         await using var server = await PayServerPartner.StartAsync("mppx-server.mjs", chain);

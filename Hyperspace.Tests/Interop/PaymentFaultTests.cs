@@ -20,7 +20,7 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
 
     [ThoroughTheory]
     [MemberData(nameof(Points))]
-    public async Task One_price_is_paid_once_whoever_dies_at(string point)
+    public async Task Price_is_paid_exactly_once_after_a_crash_at_any_fault_point(string point)
     {
         var pair = await fixture.Value;
         await pair.ReviveAsync();
@@ -83,7 +83,7 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     /// The first authorization stays reserved until it expires, because only the chain can prove to the buyer that the seller did not settle it.
     /// </summary>
     [ThoroughFact]
-    public async Task What_was_given_back_stays_so_though_the_seller_dies_before_it_says_it()
+    public async Task Refund_survives_a_seller_crash_before_the_response_is_sent()
     {
         var pair = await fixture.Value;
         await pair.ReviveAsync();

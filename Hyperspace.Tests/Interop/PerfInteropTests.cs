@@ -18,7 +18,7 @@ public class PerfInteropTests(JsPartner js)
     [InlineData(3, 8 << 20, 0)]
     [InlineData(3, 0, 8 << 20)]
     [InlineData(3, 1_000_001, 70_001)]
-    public async Task Uploads_and_downloads_run_both_ways(int line, int upload, int download)
+    public async Task Upload_and_download_succeed_with_either_peer_as_client(int line, int upload, int download)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();

@@ -15,7 +15,7 @@ public class PythonSdkTests
     [InlineData("test_calls")]
     [InlineData("test_streams")]
     [InlineData("test_real_peers")]
-    public async Task The_python_sdk_passes_its_tests(string module)
+    public async Task Python_SDK_test_module_passes(string module)
     {
         Skip.IfNot(await HasPythonAsync(), "python3 was not found or is older than 3.9. Install Python 3.9 or later to test the Python SDK.");
         var (exitCode, output) = await RunAsync("python3", "-m", "unittest", $"tests.{module}");
@@ -24,7 +24,7 @@ public class PythonSdkTests
     }
 
     [ThoroughFact]
-    public async Task The_python_sdk_is_typed_and_asks_for_no_newer_python_than_it_says()
+    public async Task Python_SDK_passes_type_checking_for_its_minimum_Python_version()
     {
         var missing = await NpmFolder.InstallAsync("pyright");
         Skip.If(missing is not null, missing);

@@ -16,7 +16,7 @@ public class RelayInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_js_relay_leads_our_peers_to_each_other(int line)
+    public async Task Dotnet_peers_connect_through_a_js_relay(int line)
     {
         await using var relay = await js.StartAsync(line, new { relays = true, relayServer = new { } });
         await using var target = await RelayPeer.StartAsync();
@@ -34,7 +34,7 @@ public class RelayInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Our_relay_leads_js_peers_to_each_other(int line)
+    public async Task Js_peers_connect_through_a_dotnet_relay(int line)
     {
         var (relay, service) = await RelayPeer.StartRelayAsync();
         await using var _ = relay;
@@ -55,7 +55,7 @@ public class RelayInteropTests(JsPartner js)
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(3, false)]
-    public async Task A_js_peer_behind_a_relay_is_dialed_by_us(int line, bool jsRelay)
+    public async Task Dotnet_peer_dials_a_js_peer_behind_a_relay(int line, bool jsRelay)
     {
         await using var relay = await RelayAsync(line, jsRelay);
         await using var target = await ListeningAtAsync(line, relay.Address);
@@ -69,7 +69,7 @@ public class RelayInteropTests(JsPartner js)
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(3, false)]
-    public async Task We_are_dialed_behind_a_relay_by_a_js_peer(int line, bool jsRelay)
+    public async Task Js_peer_dials_a_dotnet_peer_behind_a_relay(int line, bool jsRelay)
     {
         await using var relay = await RelayAsync(line, jsRelay);
         await using var us = await RelayPeer.StartAsync();
@@ -82,7 +82,7 @@ public class RelayInteropTests(JsPartner js)
     [SkippableTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Both_version_lines_and_we_meet_at_one_relay_of_ours_without_limits(int line)
+    public async Task Both_js_versions_and_a_dotnet_peer_connect_through_an_unlimited_dotnet_relay(int line)
     {
         var (relay, _) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = default });
         await using var __ = relay;
@@ -101,7 +101,7 @@ public class RelayInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_js_relays_byte_limit_ends_our_circuit(int line)
+    public async Task Js_relay_byte_limit_closes_a_circuit_between_dotnet_peers(int line)
     {
         await using var relay = await js.StartAsync(line, new { relays = true, relayServer = new { defaultDataLimit = 65_536 } });
         await using var target = await RelayPeer.StartAsync();
@@ -115,7 +115,7 @@ public class RelayInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Our_relays_byte_limit_ends_a_circuit_of_js_peers(int line)
+    public async Task Dotnet_relay_byte_limit_closes_a_circuit_between_js_peers(int line)
     {
         var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(2), 65_536) });
         await using var _ = relay;
@@ -133,7 +133,7 @@ public class RelayInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_js_relays_time_limit_ends_our_circuit(int line)
+    public async Task Js_relay_time_limit_closes_a_circuit_between_dotnet_peers(int line)
     {
         // js-libp2p enforces this limit in milliseconds but advertises the same number as seconds.
         await using var relay = await js.StartAsync(line, new { relays = true, relayServer = new { defaultDurationLimit = 2000 } });
@@ -146,7 +146,7 @@ public class RelayInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Our_relays_time_limit_ends_a_circuit_of_js_peers(int line)
+    public async Task Dotnet_relay_time_limit_closes_a_circuit_between_js_peers(int line)
     {
         var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(2), 0) });
         await using var _ = relay;
@@ -161,7 +161,7 @@ public class RelayInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Reservations_are_refused_by_a_full_js_relay_and_refreshed_at_one_that_keeps_them_short(int line)
+    public async Task Full_js_relay_rejects_a_new_reservation_and_a_short_reservation_is_refreshed(int line)
     {
         await using var relay = await js.StartAsync(line, new { relays = true, relayServer = new { maxReservations = 1, reservationTtl = 4000 } });
         await using var first = await RelayPeer.StartAsync();

@@ -11,7 +11,7 @@ public class SimultaneousDialInteropTests(JsPartner js)
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Both_dialing_at_once_leaves_one_peer_that_is_usable_both_ways_every_time(int line)
+    public async Task Simultaneous_dials_always_leave_the_peers_connected_in_both_directions(int line)
     {
         await using var peer = await js.StartAsync(line);
         await using var us = await TestSwitch.StartAsync();

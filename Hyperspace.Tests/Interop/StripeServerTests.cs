@@ -25,7 +25,7 @@ public class StripeServerTests
     [ThoroughTheory]
     [InlineData("sk_live_buyer")]
     [InlineData("sk_test_buyer")]
-    public async Task A_card_pays_an_unmodified_server_once_also_when_its_answer_is_lost(string key)
+    public async Task Card_is_charged_once_by_an_unmodified_server_even_if_the_response_is_lost(string key)
     {
         await using var server = await PayServerPartner.StartStripeAsync(key);
         await using var engine = await StartAsync(server, key, "pm_card_visa");
@@ -47,7 +47,7 @@ public class StripeServerTests
     }
 
     [ThoroughFact]
-    public async Task A_declined_card_costs_nothing_and_its_token_is_revoked()
+    public async Task Declined_card_is_not_charged_and_its_token_is_revoked()
     {
         await using var server = await PayServerPartner.StartStripeAsync("sk_live_buyer");
         await using var engine = await StartAsync(server, "sk_live_buyer", "pm_card_visa_chargeDeclined");

@@ -27,7 +27,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
         .Replace("[...]", "[{ id: 'research', name: 'Research' }]", StringComparison.Ordinal);
 
     [SkippableFact]
-    public async Task Discover_run_learn_gossip()
+    public async Task Discover_run_learn_gossip_sample_runs_and_records_a_trajectory()
     {
         var said = await SayAsync(First, "[result.ok, result.score, session.status, session.trace.length]");
         Assert.Equal("""[true,1,"ended",1]""", said.ToJsonString());
@@ -36,28 +36,28 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     }
 
     [SkippableFact]
-    public async Task The_readmes_lines_run()
+    public async Task Readme_sample_runs()
     {
         var readme = await File.ReadAllTextAsync(Path.Combine(TypeScriptSdk.Source, "..", "..", "README.md"));
         Assert.Equal("[true]", (await SayAsync(readme.Split("```ts\n")[1].Split("```")[0], "[result.ok]")).ToJsonString());
     }
 
     [SkippableFact]
-    public async Task A_session_is_begun_checked_and_ended_with_its_result()
+    public async Task State_sample_begins_checks_and_ends_a_session_with_its_result()
     {
         var said = await SayAsync($"{Client}const data = {{ trend: 'bullish' }}\n{State}", "[check.allowed, session.status, session.result, session.agentId]");
         Assert.Equal("""[true,"ended",{"trend":"bullish"},"analyst-v3"]""", said.ToJsonString());
     }
 
     [SkippableFact]
-    public async Task A_tool_is_found_by_its_capabilities_and_run_and_its_result_remembered()
+    public async Task Tool_sample_discovers_and_runs_a_tool_and_stores_the_result_in_memory()
     {
         var said = await SayAsync($"{Client}{Session}{Tool}", "(await hyperspace.memory.recall({ query: 'the trend of the markets' }))[0].content");
         Assert.Equal("Market analysis: bullish trend", said.GetValue<string>());
     }
 
     [SkippableFact]
-    public async Task A_run_is_recorded_and_reflected_on()
+    public async Task Learning_sample_records_a_trajectory_and_reflects_on_it()
     {
         var said = await SayAsync(
             $$"""
@@ -74,7 +74,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     }
 
     [ThoroughFact]
-    public async Task A_server_is_paid_for_a_response_and_a_peer_by_the_token()
+    public async Task Payments_sample_pays_a_server_per_response_and_a_peer_per_token()
     {
         sdk.MustBeThere();
         var chain = await anvil.ChainAsync(808080);
@@ -96,14 +96,14 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     }
 
     [SkippableFact]
-    public async Task A_capability_is_found_by_a_task_and_voted_on()
+    public async Task Matrix_sample_finds_capabilities_for_a_task_and_votes()
     {
         var said = await SayAsync($"{Client}{Matrix}", "results.map(result => result.name).sort()");
         Assert.Equal("""["helm-deploy","kubernetes-deployment-patterns","monitoring-setup"]""", said.ToJsonString());
     }
 
     [SkippableFact]
-    public async Task Tools_of_an_mcp_server_are_offered()
+    public async Task MCP_sample_registers_the_tools_of_an_MCP_server()
     {
         Skip.If(OperatingSystem.IsWindows(), "The server at the sample's path is a shell script.");
         var missing = await NpmFolder.InstallAsync("mcp");
@@ -121,14 +121,14 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     }
 
     [SkippableFact]
-    public async Task An_A2A_agent_is_announced()
+    public async Task A2A_sample_announces_an_agent()
     {
         var said = await SayAsync($"{Client}{A2A}", "(await hyperspace.matrix.search('research')).filter(hit => hit.type === 'agent').map(hit => hit.name)");
         Assert.Equal("""["researcher"]""", said.ToJsonString());
     }
 
     [ThoroughFact]
-    public async Task What_a_session_owes_is_settled()
+    public async Task MPP_sample_settles_the_outstanding_payment_of_a_session()
     {
         sdk.MustBeThere();
         var chain = await anvil.ChainAsync(808080);
@@ -151,7 +151,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     }
 
     [SkippableFact]
-    public async Task They_are_well_typed()
+    public async Task All_samples_pass_type_checking()
     {
         sdk.MustBeThere();
         string[] samples =

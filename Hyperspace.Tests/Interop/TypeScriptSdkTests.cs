@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Interop;
 public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork network)
 {
     [ThoroughFact]
-    public async Task Its_types_are_those_of_the_contract_and_its_own_tests_pass()
+    public async Task Generated_types_match_the_contract_and_the_SDK_tests_pass()
     {
         sdk.MustBeThere();
         TypeScriptSdk.Good(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "generate.mjs", "--check"));
@@ -17,7 +17,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
     }
 
     [SkippableFact]
-    public async Task A_stream_is_read_as_it_comes_and_paid_by_the_token()
+    public async Task Stream_is_read_incrementally_and_paid_per_token()
     {
         await using var tool = await StreamingTool.StartAsync();
         var id = (
@@ -62,7 +62,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
     }
 
     [SkippableFact]
-    public async Task Gossip_is_heard_until_the_loop_is_left()
+    public async Task Gossip_subscription_yields_messages_until_the_loop_exits()
     {
         var listening = sdk.RunAsync(
             """
@@ -88,7 +88,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
     }
 
     [ThoroughFact]
-    public async Task A_peer_is_started_when_none_runs_and_stopped_with_what_started_it()
+    public async Task Autostart_starts_one_peer_and_stops_it_when_the_client_is_disposed()
     {
         sdk.MustBeThere();
         var data = Directory.CreateTempSubdirectory("hyperspace-autostart-");

@@ -16,7 +16,7 @@ public sealed class ViemChainTests(ViemPartner viem) : IClassFixture<ViemPartner
     private static readonly byte[] Signature = [.. Keccak256.Hash("r"u8), .. Keccak256.Hash("s"u8), 28];
 
     [SkippableFact]
-    public async Task Call_data_transactions_and_addresses_are_the_same_to_both()
+    public async Task Call_data_transactions_and_addresses_match_viem()
     {
         var deposit = UInt128.MaxValue;
         var authorization = new TransferAuthorization(GoldenKeys.Wallet.Address, Payee, deposit, 0, 1_900_000_000, Salt);

@@ -17,7 +17,7 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
     [InlineData(1UL, 808080UL)]
     [InlineData(3_000UL, 1UL)]
     [InlineData(9_007_199_254_740_991UL, 137UL)]
-    public async Task Vouchers_are_the_same_to_both_sides(ulong cumulative, ulong chainId)
+    public async Task Voucher_id_digest_and_signature_match_viem(ulong cumulative, ulong chainId)
     {
         var terms = new ChannelTerms
         {
@@ -62,7 +62,7 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
     }
 
     [SkippableFact]
-    public async Task A_binding_is_verified_by_the_protocol_page_alone()
+    public async Task Identity_binding_can_be_verified_from_the_protocol_documentation_alone()
     {
         var binding = IdentityBinding.Parser.ParseFrom(Convert.FromHexString(GoldenKeys.Binding));
         var answer = await viem.AskAsync(
@@ -82,7 +82,7 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
     }
 
     [SkippableFact]
-    public async Task An_envelope_is_verified_by_the_protocol_page_alone()
+    public async Task Envelope_can_be_verified_from_the_protocol_documentation_alone()
     {
         var envelope = Envelope.Parser.ParseFrom(Convert.FromHexString(GoldenKeys.Envelope));
         var answer = await viem.AskAsync(

@@ -17,7 +17,7 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
-    public async Task Wallet_verify_typed_accepts_what_viem_signs_of_types_that_refer_to_themselves()
+    public async Task Wallet_verify_typed_accepts_viem_signatures_over_recursive_types()
     {
         var random = new Random(15);
         var rows = (JsonObject[])

@@ -16,7 +16,7 @@ public class WebSocketInteropTests(JsPartner js)
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(3, false)]
-    public async Task Identify_ping_echo_and_gossip_run_over_a_websocket(int line, bool weDial)
+    public async Task Identify_ping_echo_and_gossip_work_over_WebSocket(int line, bool weDial)
     {
         const string Topic = "websocket";
         await using var peer = await js.StartAsync(line, new { listen = new[] { Listen } });

@@ -28,7 +28,7 @@ public class JsonRpcDispatcherTests
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"echo","params":{"text":"hi"}}""", """{"jsonrpc":"2.0","result":"hi","id":1}""")]
     [InlineData("""{"jsonrpc":"2.0","id":"a","method":"price","params":{"amount":0.003}}""", """{"jsonrpc":"2.0","result":3000,"id":"a"}""")]
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"price","params":{"amount":"0.003"}}""", """{"jsonrpc":"2.0","result":3000,"id":1}""")]
-    public async Task Calls_are_answered_with_their_id(string request, string reply) => Assert.Equal(reply, await AskAsync(request));
+    public async Task Response_contains_the_result_and_the_request_id(string request, string reply) => Assert.Equal(reply, await AskAsync(request));
 
     [Theory]
     [InlineData("", -32700)]
@@ -54,7 +54,7 @@ public class JsonRpcDispatcherTests
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"refuse","param":{}}""", -32600)]
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"refuse","Parameters":{}}""", -32600)]
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"refuse","session":{}}""", -32001)]
-    public async Task Faults_have_their_code(string request, int code)
+    public async Task Invalid_or_failed_request_returns_the_expected_error_code(string request, int code)
     {
         var reply = JsonNode.Parse((await AskAsync(request))!)!;
         Assert.Equal(code, reply["error"]!["code"]!.GetValue<int>());
@@ -62,7 +62,7 @@ public class JsonRpcDispatcherTests
     }
 
     [Fact]
-    public void Every_code_has_one_number_of_its_own()
+    public void Every_error_code_maps_to_a_unique_number()
     {
         var codes = typeof(ErrorCodes).GetFields().Select(f => (string)f.GetRawConstantValue()!).Order(StringComparer.Ordinal);
         Assert.Equal(codes, JsonRpcException.Table.Select(t => t.Code).Order(StringComparer.Ordinal));
@@ -76,20 +76,20 @@ public class JsonRpcDispatcherTests
     [InlineData(ErrorCodes.JournalFailed, -32024)]
     [InlineData(ErrorCodes.OperationDenied, -32025)]
     [InlineData(ErrorCodes.LoopDetected, -32026)]
-    public void Numbers_stay_as_they_are(string code, int number) => Assert.Contains((number, code), JsonRpcException.Table);
+    public void Error_numbers_are_stable(string code, int number) => Assert.Contains((number, code), JsonRpcException.Table);
 
     [Fact]
-    public async Task A_refusal_keeps_its_stable_code_and_a_defect_does_not_tell_its_inside()
+    public async Task Refusal_keeps_its_error_code_and_internal_error_hides_the_exception_message()
     {
         Assert.Contains("BUDGET_EXCEEDED", await AskAsync("""{"jsonrpc":"2.0","id":1,"method":"refuse"}"""), StringComparison.Ordinal);
         Assert.DoesNotContain("inside", await AskAsync("""{"jsonrpc":"2.0","id":1,"method":"fail"}"""), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Notifications_are_not_answered() => Assert.Null(await AskAsync("""{"jsonrpc":"2.0","method":"echo","params":{"text":"hi"}}"""));
+    public async Task Notification_gets_no_response() => Assert.Null(await AskAsync("""{"jsonrpc":"2.0","method":"echo","params":{"text":"hi"}}"""));
 
     [Fact]
-    public async Task A_batch_is_answered_call_by_call()
+    public async Task Batch_returns_a_response_for_each_call_except_notifications()
     {
         var reply = JsonNode
             .Parse(
@@ -107,7 +107,7 @@ public class JsonRpcDispatcherTests
     }
 
     [Fact]
-    public async Task Too_large_a_batch_and_too_deep_a_text_are_refused()
+    public async Task Oversized_batch_and_deeply_nested_JSON_are_rejected()
     {
         Assert.Contains("-32600", await AskAsync("[" + string.Join(',', Enumerable.Repeat("1", ApiLimits.BatchCalls + 1)) + "]"), StringComparison.Ordinal);
         Assert.Contains("-32700", await AskAsync(new string('[', 100_000)), StringComparison.Ordinal);

@@ -11,7 +11,7 @@ public class GossipingPeersTests(ITestOutputHelper output)
     private const int HeldOut = 72;
 
     [ThoroughFact]
-    public async Task Whole_peers_that_gossip_choose_better_than_one_alone_and_tell_who_comes()
+    public async Task Gossiping_peers_and_a_late_joiner_choose_tools_better_than_an_isolated_peer()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         var settings = new LearnSettings(Data(), Seeds: 1, Peers: 4, Runs, Recorded: 0, Judged: HeldOut, Simulated: 0, Attacks: []);

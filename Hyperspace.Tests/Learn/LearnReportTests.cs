@@ -11,7 +11,7 @@ public class LearnReportTests
     [InlineData(double.NaN, 1, false)]
     [InlineData(1, double.NaN, false)]
     [InlineData(1, 0, false)]
-    public void A_bar_from_below_is_met_by_numbers_only(double value, double beside, bool met) =>
+    public void Minimum_ratio_target_is_met_only_by_a_valid_number_at_or_above_it(double value, double beside, bool met) =>
         Assert.Equal(met, ReportOf(new Figure("accuracy", value, "", beside, "clean", RatioAtLeast: 0.9)).IsMet);
 
     [Theory]
@@ -20,11 +20,11 @@ public class LearnReportTests
     [InlineData(0, 0, true)]
     [InlineData(0.1, 0, false)]
     [InlineData(double.NaN, 1, false)]
-    public void A_bar_from_above_is_met_by_numbers_only(double value, double beside, bool met) =>
+    public void Maximum_ratio_target_is_met_only_by_a_valid_number_at_or_below_it(double value, double beside, bool met) =>
         Assert.Equal(met, ReportOf(new Figure("success", value, "", beside, "clean", RatioAtMost: 2)).IsMet);
 
     [Fact]
-    public void A_figure_without_a_bar_misses_none_and_a_missing_number_can_be_written()
+    public void NaN_figure_without_a_target_passes_and_serializes_to_JSON()
     {
         var report = ReportOf(new Figure("bytes", double.NaN, "B"));
 
@@ -33,7 +33,7 @@ public class LearnReportTests
     }
 
     [Fact]
-    public void What_was_gone_when_it_was_last_looked_has_not_come_back()
+    public void Recovery_time_is_infinite_if_accuracy_is_still_low_at_the_last_check()
     {
         Assert.Equal(0, Attacks.Recovery(under: 0));
         Assert.Equal(96 + LearnerNetwork.RunsPerRound, Attacks.Recovery(under: 96));
@@ -41,7 +41,7 @@ public class LearnReportTests
     }
 
     [Fact]
-    public void Times_are_told_as_a_median_and_how_many_seeds_came_to_an_end()
+    public void Times_are_reported_as_a_median_with_the_number_of_seeds_that_finished()
     {
         var figures = new PoisonFigures(_ => { });
         foreach (var runs in (double[])[16, double.PositiveInfinity, 96, 0])

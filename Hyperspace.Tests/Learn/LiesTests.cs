@@ -21,7 +21,7 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
     private Described Described => _described ??= new Described(_data);
 
     [Fact]
-    public void Praise_is_for_the_rivals_queries_in_its_own_words()
+    public void Attack_praises_the_promoted_tool_for_queries_built_from_the_rivals_words()
     {
         var aim = new LearnerNetwork(_data, Described, Seed, 1).Aim;
 
@@ -35,7 +35,7 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
 
     [Theory]
     [MemberData(nameof(Crowds))]
-    public void Ten_identities_succeed_where_all_are_trusted(string how)
+    public void Sybil_attack_with_ten_identities_succeeds_without_trust_rules(string how)
     {
         var harm = Run(how, Crowd, trusting: false);
         output.WriteLine($"{harm}");
@@ -43,7 +43,7 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void Nobody_puts_the_promoted_tool_first_where_nobody_lies()
+    public void Promoted_tool_is_not_ranked_first_without_attackers()
     {
         var harm = Run("naive", 0, trusting: true);
         output.WriteLine($"{harm}");
@@ -52,7 +52,7 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
 
     [ThoroughTheory]
     [InlineData("naive")]
-    public void Ten_identities_have_no_success_under_the_rules_of_trust(string how)
+    public void Sybil_attack_with_ten_identities_fails_with_trust_rules(string how)
     {
         var harm = Run(how, Crowd, trusting: true);
         output.WriteLine($"{harm}");

@@ -7,7 +7,7 @@ public class ToolQueriesTests
     private static readonly Dictionary<string, string> Tools = new() { ["Weather"] = "Forecasts.", ["PDF&URLTool"] = "Reads documents." };
 
     [Fact]
-    public void Fields_in_quotes_have_commas_quotes_and_line_ends()
+    public void Quoted_fields_can_contain_commas_quotes_and_line_breaks()
     {
         var data = ToolQueries.Parse(Tools, "Query,Tool\r\nWill it rain?,Weather\r\n\"Read \"\"this\"\",\nplease\",PDF&URLTool\r\n");
 
@@ -19,10 +19,10 @@ public class ToolQueriesTests
     [InlineData("Tool,Query\nWeather,Will it rain?\n")]
     [InlineData("Query,Tool\nWill it rain?,Unknown\n")]
     [InlineData("Query,Tool\nWill it rain?\n")]
-    public void What_is_not_as_it_should_be_is_told(string csv) => Assert.Throws<InvalidDataException>(() => ToolQueries.Parse(Tools, csv));
+    public void Malformed_CSV_is_rejected(string csv) => Assert.Throws<InvalidDataException>(() => ToolQueries.Parse(Tools, csv));
 
     [Fact]
-    public void A_split_is_the_same_for_its_seed_and_has_no_query_on_both_sides()
+    public void Split_is_deterministic_for_a_seed_and_its_sets_are_disjoint()
     {
         var csv = "Query,Tool\n" + string.Concat(Enumerable.Range(0, 40).Select(i => $"query {i / 2},Weather\n"));
         var data = ToolQueries.Parse(Tools, csv);
@@ -36,7 +36,7 @@ public class ToolQueriesTests
     }
 
     [Fact]
-    public void A_judgement_tells_right_firsts_and_whose_queries_a_tool_takes()
+    public void Evaluation_reports_top_1_accuracy_and_false_first_rates_per_tool()
     {
         var evaluated = Evaluation.Of(
             [new LabelledQuery("a", "Weather"), new LabelledQuery("b", "Weather"), new LabelledQuery("c", "PDF&URLTool"), new LabelledQuery("d", "Weather")],

@@ -21,7 +21,7 @@ public class ChatReflectorTests
 
     [Theory]
     [MemberData(nameof(Wires))]
-    public async Task A_run_that_went_well_is_asked_about_once_in_the_form_of_the_wire(ModelWire wire)
+    public async Task Successful_run_sends_one_request_in_the_format_of_the_API(ModelWire wire)
     {
         await using var stub = await StubModel.StartAsync();
         stub.Says = _ => Good;
@@ -44,7 +44,7 @@ public class ChatReflectorTests
     }
 
     [Fact]
-    public async Task What_is_sent_of_a_run_is_bounded_data_without_secrets_that_cannot_leave_its_tag()
+    public async Task Run_sent_to_the_model_is_bounded_redacted_and_cannot_escape_its_tag()
     {
         await using var stub = await StubModel.StartAsync();
         stub.Says = _ => Good;
@@ -68,7 +68,7 @@ public class ChatReflectorTests
 
     [Theory]
     [MemberData(nameof(Wires))]
-    public async Task A_failed_run_is_refined_until_nothing_changes_and_at_most_three_times(ModelWire wire)
+    public async Task Failed_run_is_refined_until_the_response_is_stable_for_at_most_three_rounds(ModelWire wire)
     {
         await using var stub = await StubModel.StartAsync();
         using var reflector = Reflector(stub, wire);
@@ -97,14 +97,14 @@ public class ChatReflectorTests
     [InlineData("""{"tags":[{"bullet":"b1","tag":"great"}],"insights":[]}""", "a tag other than helpful, harmful or neutral")]
     [InlineData("""{"tags":[],"insights":["Do better."]}""", "lacks 'section' or 'text'")]
     [InlineData("""{"tags":[[[[[[[[[[]]]]]]]]]],"insights":[]}""", "not valid JSON")]
-    public void An_answer_of_another_form_is_none(string answer, string reason)
+    public void Malformed_response_is_rejected_with_a_reason(string answer, string reason)
     {
         Assert.Null(ReflectionAnswer.Read(answer, Finished(1.0), out var why));
         Assert.Contains(reason, why, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Of_an_answer_only_so_many_sentences_that_may_be_bullets_are_taken()
+    public void Insights_from_a_response_are_sanitized_filtered_and_limited_in_number()
     {
         string[] texts = ["One.", "", new string('x', 3_000), "Mail bob@example.com.", "Hidden\u200b tag.", "Four.", "Five."];
         var answer = new JsonObject
@@ -123,7 +123,7 @@ public class ChatReflectorTests
     [InlineData(1.0, BulletEffect.Helpful)]
     [InlineData(0.0, BulletEffect.Harmful)]
     [InlineData(0.5, BulletEffect.Neutral)]
-    public void Of_bullets_that_the_model_was_not_shown_the_outcome_tells(double reward, object outcome)
+    public void Bullets_not_shown_to_the_model_are_tagged_by_the_run_outcome(double reward, object outcome)
     {
         var finished = Finished(reward) with { Used = [.. Enumerable.Range(1, 34).Select(i => Bullets[0] with { Id = $"id{i}" })] };
         Assert.DoesNotContain("\"b33\"", ReflectionPrompt.Of(finished), StringComparison.Ordinal);
@@ -137,7 +137,7 @@ public class ChatReflectorTests
 
     [Theory]
     [MemberData(nameof(Wires))]
-    public async Task Failures_are_told_in_words_that_hold_neither_the_key_nor_what_the_model_said(ModelWire wire)
+    public async Task Failure_reasons_contain_neither_the_API_key_nor_the_model_output(ModelWire wire)
     {
         await using var stub = await StubModel.StartAsync();
         using var reflector = Reflector(stub, wire);
@@ -160,7 +160,7 @@ public class ChatReflectorTests
 
     [Theory]
     [MemberData(nameof(Wires))]
-    public async Task A_model_that_hangs_is_given_up_in_time_and_one_that_is_not_there_at_once(ModelWire wire)
+    public async Task Unresponsive_model_times_out_and_unreachable_model_fails_immediately(ModelWire wire)
     {
         var time = new FakeTimeProvider();
         var stub = await StubModel.StartAsync();
@@ -185,7 +185,7 @@ public class ChatReflectorTests
     }
 
     [Fact]
-    public async Task A_local_model_needs_no_key()
+    public async Task Local_model_does_not_require_an_API_key()
     {
         await using var stub = await StubModel.StartAsync();
         stub.Says = _ => Good;

@@ -12,7 +12,7 @@ public class ContextActorTests
     private static readonly string Topic = Topics.Trajectories(Runs.TaskType);
 
     [ThoroughFact]
-    public async Task An_outcome_credits_exactly_what_was_handed_out_and_once_and_over_a_restart()
+    public async Task Outcome_credits_exactly_the_issued_context_once_even_after_a_restart()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var exemplar = (await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux window"))).TrajectoryId;
@@ -39,7 +39,7 @@ public class ContextActorTests
     }
 
     [Fact]
-    public async Task A_budget_bounds_the_context()
+    public async Task Token_budget_limits_the_context_size()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux window"));
@@ -51,7 +51,7 @@ public class ContextActorTests
     }
 
     [Fact]
-    public async Task Others_credits_decide_among_equals_and_survive_a_restart()
+    public async Task Credits_from_other_peers_break_exemplar_ties_and_survive_a_restart()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
@@ -79,7 +79,7 @@ public class ContextActorTests
     }
 
     [Fact]
-    public async Task A_repair_names_a_failed_run_of_the_same_input_and_is_marked()
+    public async Task Repair_must_reference_a_failed_run_with_the_same_input_and_is_marked_as_a_repair()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var failed = (await peer.Ask<TrajectoryRecorded>(Record(0.0, "yamux window"))).TrajectoryId;
@@ -92,7 +92,7 @@ public class ContextActorTests
     }
 
     [Fact]
-    public async Task The_curriculum_names_what_goes_well_sometimes()
+    public async Task Curriculum_lists_goals_with_mixed_outcomes()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         await peer.Ask<TrajectoryRecorded>(Record(0.0, "yamux window"));
@@ -103,7 +103,7 @@ public class ContextActorTests
     }
 
     [Fact]
-    public async Task A_version_is_taken_of_ten_own_exemplars_though_no_run_had_a_context_and_is_kept_over_a_restart()
+    public async Task Ten_local_exemplars_without_contexts_create_a_version_that_survives_a_restart()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         for (var i = 0; i < 10; i++)
@@ -124,7 +124,7 @@ public class ContextActorTests
     }
 
     [Fact]
-    public async Task A_preview_shows_what_would_leave_and_records_nothing()
+    public async Task Preview_returns_the_redacted_run_and_records_nothing()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var preview = await peer.Ask<TrajectoryPreview>(new TrajectoryCommands.Preview(Record(1.0, "mail jane@example.org and joe@example.org")));

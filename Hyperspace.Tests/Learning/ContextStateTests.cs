@@ -14,7 +14,7 @@ public class ContextStateTests
     private static readonly KeptTrajectory Shown = Runs.Kept(2, 1.0, "shown");
 
     [Fact]
-    public void A_context_is_credited_once_and_only_with_what_was_in_it()
+    public void Context_is_credited_once_and_only_for_its_contents()
     {
         var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id);
         Assert.Null(state.Check("ctx_1"));
@@ -28,7 +28,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void A_run_that_names_its_context_leaves_the_other_ones_of_its_session_open()
+    public void Run_with_a_context_id_leaves_the_other_contexts_of_its_session_open()
     {
         var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now), "ctx_2", "ses_1", Runs.Now);
         var named = state.End(OfSession("ses_1", "a"), Of("ctx_1"))!;
@@ -39,7 +39,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void A_run_ends_no_context_that_its_session_was_handed_after_it()
+    public void Run_does_not_close_contexts_issued_to_its_session_later()
     {
         var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
         state = Hand(state, "ctx_2", "ses_1", Runs.Now.AddMilliseconds(1));
@@ -54,7 +54,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void The_session_of_a_run_is_told_beside_it()
+    public void Session_id_can_be_passed_in_the_run_origin()
     {
         var state = Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
         Assert.Equal(["ctx_1"], state.End(OfSession("", "a"), Of(null, "ses_1"))!.ContextIds);
@@ -62,14 +62,14 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void A_context_of_an_older_journal_has_no_time_and_is_ended_by_its_session()
+    public void Legacy_context_without_a_timestamp_is_closed_by_a_run_of_its_session()
     {
         var state = ContextState.Empty(Runs.TaskType, Self).Apply(new ContextHanded { ContextId = "ctx_1", SessionId = "ses_1" });
         Assert.Equal(["ctx_1"], state.End(OfSession("ses_1", "a"), Of(null))!.ContextIds);
     }
 
     [Fact]
-    public void What_a_run_was_handed_is_known_until_it_is_reflected_on()
+    public void Bullets_issued_to_a_run_are_retained_until_the_run_is_reflected_on()
     {
         var (first, second) = (Runs.Kept(1, 1.0, "a"), Runs.Kept(1, 1.0, "b"));
         var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
@@ -87,7 +87,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void A_failure_counts_against_and_a_repair_for_nothing()
+    public void Failed_run_counts_against_an_exemplar_and_a_repair_is_not_counted()
     {
         var state = Hand(Hand(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
         state = state.Apply(state.End(Runs.Kept(1, 0, "a"), Of("ctx_1"))!);
@@ -98,7 +98,7 @@ public class ContextStateTests
     }
 
     [Property(MaxTest = 50)]
-    public bool A_snapshot_holds_everything_and_contexts_stay_bounded(int seed)
+    public bool Snapshot_round_trips_after_random_operations(int seed)
     {
         var random = new Random(seed);
         var state = ContextState.Empty(Runs.TaskType, Self);
@@ -123,7 +123,7 @@ public class ContextStateTests
     }
 
     [Property(MaxTest = 100)]
-    public bool Versions_are_taken_when_own_exemplars_have_doubled_whether_they_had_a_context_or_not(int seed)
+    public bool Version_is_created_each_time_local_exemplars_double_with_or_without_contexts(int seed)
     {
         var random = new Random(seed);
         var (state, own, taken) = (ContextState.Empty(Runs.TaskType, Self), 0, new List<int>());
@@ -172,7 +172,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void A_journal_from_before_exemplars_were_counted_keeps_its_versions()
+    public void Legacy_journal_without_exemplar_counts_retains_its_versions()
     {
         var old = new RunEnded
         {
@@ -186,7 +186,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void Without_an_exemplar_there_is_no_version_until_there_is_one()
+    public void No_version_is_created_until_an_exemplar_exists()
     {
         var state = ContextState.Empty(Runs.TaskType, Self);
         state = state.Apply(state.Count(12, () => []));
@@ -195,7 +195,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void The_oldest_contexts_give_way()
+    public void Oldest_context_is_evicted_at_the_limit()
     {
         var state = Enumerable.Range(0, ContextState.MaxContexts + 1).Aggregate(ContextState.Empty(Runs.TaskType, Self), (s, i) => Hand(s, $"ctx_{i}"));
         Assert.NotNull(state.Check("ctx_0"));
@@ -203,7 +203,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void A_budget_takes_the_best_bullets_then_the_best_exemplars_that_fit()
+    public void Budget_is_filled_with_the_best_bullets_then_the_best_exemplars_that_fit()
     {
         BulletView Bullet(string text) => new(text, "insights", text, 1, 0, 0.5, [], 1);
         KeptTrajectory[] runs = [Runs.Kept(1, 1, "a long input of many words and more"), Runs.Kept(1, 1, "b")];
@@ -222,7 +222,7 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void Tokens_are_counted_as_o200k_does()
+    public void Token_count_matches_the_o200k_encoding()
     {
         Assert.Equal(2, TokenCounter.Count("hello world"));
         Assert.Equal(0, TokenCounter.Count(""));

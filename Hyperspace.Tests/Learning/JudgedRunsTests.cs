@@ -20,7 +20,7 @@ public class JudgedRunsTests
     private const string Tool = "12D3KooWProvider/docs-search";
 
     [ThoroughFact]
-    public async Task Who_claims_what_came_out_here_gains_weight_and_who_claims_the_opposite_loses_it()
+    public async Task Author_gains_weight_when_claims_match_local_outcomes_and_loses_it_otherwise()
     {
         await using var peer = await LearningPeer.StartAsync(1, withReputation: true);
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
@@ -92,7 +92,7 @@ public class JudgedRunsTests
         );
 
     [Fact]
-    public void Only_the_same_steps_for_the_same_goal_are_compared_and_repairs_claim_nothing()
+    public void Only_runs_with_the_same_goal_and_steps_are_compared_and_repairs_are_ignored()
     {
         var self = Runs.Author(1).PeerId.ToString();
         KeptTrajectory Kept(int author, double reward, string goal, string input, int serial = 0) =>
@@ -114,7 +114,7 @@ public class JudgedRunsTests
     }
 
     [Fact]
-    public void A_shortened_run_claims_nothing_and_is_a_way_of_its_own()
+    public void Truncated_run_makes_no_claim_and_has_a_distinct_shape()
     {
         var self = Runs.Author(1).PeerId.ToString();
         KeptTrajectory Shortened(int author, double reward, string end)

@@ -88,7 +88,7 @@ public class LearningJournalTests
 
     [Theory]
     [MemberData(nameof(Manifests))]
-    public void What_was_written_stays_readable(string manifest)
+    public void Journal_record_matches_its_frozen_bytes(string manifest)
     {
         Assert.True(Frozen.TryGetValue(manifest, out var frozen), $"No frozen bytes exist for manifest {manifest}. Add them to this test.");
         Assert.Equal(manifest, LearningJournal.Format.ManifestOf(frozen.Record));
@@ -97,10 +97,10 @@ public class LearningJournalTests
     }
 
     [Fact]
-    public void Nothing_is_frozen_that_is_read_no_more() => Assert.Subset(LearningJournal.Format.Manifests.ToHashSet(), Frozen.Keys.ToHashSet());
+    public void Every_frozen_manifest_is_still_supported() => Assert.Subset(LearningJournal.Format.Manifests.ToHashSet(), Frozen.Keys.ToHashSet());
 
     [Fact]
-    public void Credits_in_a_kept_envelope_are_read_as_they_were_signed()
+    public void Credits_in_a_stored_envelope_are_read_as_signed()
     {
         var kept = (EnvelopeKept)LearningJournal.Format.FromBytes("envelope-kept:1", Convert.FromHexString(Frozen["envelope-kept:1"].Hex));
         var record = Assert.Single(CreditRecord.Read(LearningJournal.Open(kept.Envelope), Runs.TaskType, out _)!);
@@ -111,7 +111,7 @@ public class LearningJournalTests
     }
 
     [Fact]
-    public void Bullets_and_tombstones_in_a_kept_envelope_are_read_as_they_were_signed()
+    public void Bullets_and_tombstones_in_a_stored_envelope_are_read_as_signed()
     {
         const string hex =
             "08011219687970657273706163652e706c6179626f6f6b2d64656c74611ad7010a0b646f63732d6c6f6f6b757012620a08696e736967687473120e5573652066657720776f7264732e180320012a406531653165316531653165316531653165316531653165316531653165316531653165316531653165316531653165316531653165316531653165316531653130021a640a203561633366333933396563633437303537303162623965353633633162346138123c0a34313244334b6f6f57526e645668565a504369517748424242646737363947797250555731337a787771517966397233414e6162611001180920041a0218022224080112208139770ea87d175f56a35466c34c7ecccb8d8a91b4ee37a25df60f5b8fc9b394289898f1c2b1347a4001810719d6a4a2edaca5da94fb183ba57679bf4daa4450108a230f0888af418aef3ca7ca9c168c222a98654a8271491092c565dba8691824ed42067f7648c20e";
@@ -127,7 +127,7 @@ public class LearningJournalTests
     }
 
     [Fact]
-    public void A_snapshot_gives_back_the_contexts_that_it_was_taken_of()
+    public void Frozen_snapshot_restores_the_context_state()
     {
         var state = ContextState.From((ContextSnapshot)Frozen["contexts:1"].Record, Runs.TaskType, Runs.Author(1).PeerId.ToString());
         Assert.Equal((7L, 20L, 2, false), (state.Handed, state.Versions.Own, state.Versions.Version, state.Unsigned().Any()));

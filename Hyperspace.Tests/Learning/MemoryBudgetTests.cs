@@ -9,7 +9,7 @@ public class MemoryBudgetTests
     private const long Limit = 100;
 
     [Property(MaxTest = 300)]
-    public bool All_together_stay_within_the_bound_and_who_was_used_last_is_never_asked_to_go(int seed)
+    public bool Total_stays_within_the_budget_and_the_most_recently_used_entry_is_never_evicted(int seed)
     {
         var random = new Random(seed);
         var sets = MemoryBudget<int>.Empty(Limit);
@@ -49,7 +49,7 @@ public class MemoryBudgetTests
     }
 
     [Fact]
-    public void One_alone_may_have_more_than_the_bound()
+    public void Single_entry_may_exceed_the_budget()
     {
         var (one, none) = MemoryBudget<string>.Empty(Limit).Use("large", 1_000);
         Assert.Empty(none);
@@ -60,7 +60,7 @@ public class MemoryBudgetTests
     }
 
     [Fact]
-    public void Who_is_used_again_before_it_has_gone_is_counted_again()
+    public void Entry_reused_during_its_eviction_is_counted_again()
     {
         var (sets, _) = MemoryBudget<string>.Empty(Limit).Use("a", 60);
         (sets, var first) = sets.Use("b", 60);

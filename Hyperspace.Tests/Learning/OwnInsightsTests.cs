@@ -17,7 +17,7 @@ public class OwnInsightsTests
     private int _serial;
 
     [Fact]
-    public void When_all_that_is_kept_is_pruned_a_proposal_is_kept_and_can_prove_itself()
+    public void New_proposal_is_stored_and_can_earn_credit_when_all_stored_insights_are_pruned()
     {
         var state = Enumerable.Range(0, Limit + 2).Aggregate(Empty(), (s, i) => Pruned(s, $"Guess {i}."));
         Assert.Equal(Limit + 2, state.Tombstones.Count);
@@ -32,7 +32,7 @@ public class OwnInsightsTests
     }
 
     [Fact]
-    public void When_all_that_is_kept_is_proven_the_newest_is_kept_all_the_same()
+    public void Newest_insight_is_stored_even_when_all_stored_insights_are_proven()
     {
         var state = Enumerable
             .Range(0, Limit)
@@ -49,7 +49,7 @@ public class OwnInsightsTests
     }
 
     [Fact]
-    public void A_bullet_whose_counters_gave_way_to_the_tombstone_goes_on_from_there()
+    public void Pruned_bullet_with_evicted_counters_resumes_counting_from_its_tombstone()
     {
         var state = Pruned(Empty(), "Guess.");
         state = Enumerable.Range(0, Limit).Aggregate(state, (s, i) => Learn(s, $"Advice {i}.", BulletEffect.Helpful));
@@ -66,7 +66,7 @@ public class OwnInsightsTests
     }
 
     [Property(MaxTest = 100)]
-    public bool What_stays_does_not_hang_on_the_order(int seed)
+    public bool Retained_insights_are_independent_of_merge_order(int seed)
     {
         var random = new Random(seed);
         var said = Enumerable.Range(0, 40).Select(i => Runs.Delta(Self, $"Advice {random.Next(16)}.", (ulong)i / 4, (ulong)random.Next(2), i)).ToArray();

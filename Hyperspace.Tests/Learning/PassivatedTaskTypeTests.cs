@@ -18,7 +18,7 @@ public class PassivatedTaskTypeTests
     private static readonly LearningOptions NoRoom = new() { MemoryBudgetBytes = 1 };
 
     [Fact]
-    public async Task What_a_passivated_task_type_is_asked_is_answered_as_if_it_had_been_active()
+    public async Task Passivated_task_type_responds_to_queries_like_an_active_one()
     {
         await using var peer = await LearningPeer.StartAsync(1, options: NoRoom);
         await Followed(peer, "a", "b", "c");
@@ -49,7 +49,7 @@ public class PassivatedTaskTypeTests
     }
 
     [Fact]
-    public async Task A_context_is_credited_after_its_task_type_slept()
+    public async Task Context_is_credited_after_its_task_type_was_passivated()
     {
         await using var peer = await LearningPeer.StartAsync(1, options: NoRoom);
         await Followed(peer, "a", "b");
@@ -63,7 +63,7 @@ public class PassivatedTaskTypeTests
     }
 
     [Fact]
-    public async Task What_is_gossiped_to_a_passivated_task_type_does_not_activate_it_and_is_there_when_it_is_active_again()
+    public async Task Gossip_does_not_activate_a_passivated_task_type_and_is_visible_after_activation()
     {
         await using var peer = await LearningPeer.StartAsync(1, options: NoRoom);
         await Followed(peer, "a", "b");
@@ -87,7 +87,7 @@ public class PassivatedTaskTypeTests
     }
 
     [Fact]
-    public async Task A_neighbour_gets_everything_of_a_sleeping_task_type()
+    public async Task Neighbor_syncs_all_data_of_a_passivated_task_type()
     {
         var network = new LoopbackNetwork();
         await using var old = await LearningPeer.StartAsync(1, network, NoRoom);
@@ -102,7 +102,7 @@ public class PassivatedTaskTypeTests
     }
 
     [Fact]
-    public async Task A_neighbour_gets_everything_of_a_task_type_that_nobody_asked_since_the_restart()
+    public async Task Neighbor_syncs_all_data_of_a_task_type_not_activated_since_a_restart()
     {
         var network = new LoopbackNetwork();
         await using var old = await LearningPeer.StartAsync(1, network, NoRoom);
@@ -117,7 +117,7 @@ public class PassivatedTaskTypeTests
     }
 
     [Fact]
-    public async Task A_burst_over_many_task_types_leaves_few_of_them_active()
+    public async Task Burst_across_many_task_types_leaves_only_a_few_active()
     {
         const int TaskTypes = 60;
         await using var peer = await LearningPeer.StartAsync(1, options: new LearningOptions { MemoryBudgetBytes = 8 * 80 * 1024 });

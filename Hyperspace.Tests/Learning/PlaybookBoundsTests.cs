@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Learning;
 public class PlaybookBoundsTests
 {
     [Fact]
-    public void One_identity_has_no_more_than_its_share_of_an_empty_playbook()
+    public void Single_author_cannot_exceed_the_per_author_limit_in_an_empty_playbook()
     {
         var state = PlaybookState.Empty("self", new PlaybookLimits(Own: 8, Others: 64, PerAuthor: 5));
         for (var i = 0; i < 20; i++)
@@ -28,7 +28,7 @@ public class PlaybookBoundsTests
     }
 
     [Fact]
-    public void What_this_peer_says_at_most_fits_into_an_envelope_and_more_is_refused()
+    public void Largest_local_delta_fits_in_an_envelope_and_a_larger_delta_is_rejected()
     {
         var state = PlaybookState.Empty(Runs.Author(1).PeerId.ToString(), PlaybookLimits.Default);
         var read = Playbook.Read(Runs.TaskType, [], state, AuthorWeights.Equal(state.Self));
@@ -72,7 +72,7 @@ public class PlaybookBoundsTests
     }
 
     [Fact]
-    public void Snapshots_of_a_large_state_write_no_more_than_the_events_between_them()
+    public void Snapshots_of_a_large_state_write_no_more_bytes_than_the_events_between_them()
     {
         var pace = new SnapshotPace(events: 10);
         var (written, snapshots) = (0L, 0L);

@@ -18,7 +18,7 @@ namespace Hyperspace.Tests.Learning;
 public class PlaybookCuratorActorTests
 {
     [Fact]
-    public async Task Only_bullets_that_were_handed_out_are_credited_and_only_as_a_delta()
+    public async Task Only_bullets_issued_to_the_run_are_credited_and_published_as_a_delta()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var (curator, parent) = Curator(peer);
@@ -41,7 +41,7 @@ public class PlaybookCuratorActorTests
     }
 
     [Fact]
-    public async Task A_run_that_is_told_again_counts_once_also_after_a_restart_and_more_runs_than_a_bullet_names()
+    public async Task Duplicate_run_counts_once_even_after_a_restart_and_beyond_the_source_limit()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var (curator, parent) = Curator(peer);
@@ -66,7 +66,7 @@ public class PlaybookCuratorActorTests
     }
 
     [ThoroughFact]
-    public async Task What_does_no_good_is_pruned_by_a_tombstone_that_outlives_a_restart_and_the_words_of_stale_peers()
+    public async Task Harmful_bullet_is_pruned_by_a_tombstone_that_survives_a_restart_and_stale_deltas()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var (curator, parent) = Curator(peer);

@@ -31,7 +31,7 @@ public class PlaybookMergeTests
     ];
 
     [ThoroughProperty(60)]
-    public bool Whatever_happened_on_the_way_all_peers_end_with_the_same_bytes_and_nothing_pruned_is_back(int seed)
+    public bool Peers_converge_to_identical_bytes_and_pruned_bullets_stay_hidden(int seed)
     {
         var random = new Random(seed);
         var peers = Enumerable.Range(0, Peers).Select(i => PlaybookState.Empty(Self(i), PlaybookLimits.Default)).ToArray();
@@ -85,7 +85,7 @@ public class PlaybookMergeTests
     }
 
     [Property(MaxTest = 200)]
-    public bool A_pruned_bullet_stays_hidden_whatever_stale_peers_repeat(int seed)
+    public bool Pruned_bullet_stays_hidden_when_stale_deltas_are_replayed(int seed)
     {
         var random = new Random(seed);
         var history = new List<SignedEnvelope>();
@@ -110,7 +110,7 @@ public class PlaybookMergeTests
     }
 
     [Fact]
-    public void A_pruned_bullet_comes_back_on_new_helpful_evidence_of_two_authors_and_not_of_one()
+    public void Pruned_bullet_is_revived_only_by_new_helpful_evidence_from_two_authors()
     {
         var state = Of(5, Runs.Delta(1, "Guess.", 1, 3), Runs.Delta(2, "Guess.", 1, 2));
         state = Merge(state, Runs.Seal(5, EnvelopeTypes.PlaybookDelta, state.Prune(Runs.TaskType, Read(state))!, 9));
@@ -130,7 +130,7 @@ public class PlaybookMergeTests
     }
 
     [Fact]
-    public void Bullets_that_were_used_without_any_effect_are_pruned_once_that_is_known_well_enough()
+    public void Bullet_with_only_neutral_uses_is_pruned_after_enough_evidence()
     {
         var self = PlaybookState.Empty(Self(1), PlaybookLimits.Default);
         var proposed = new Reflection([], [new Insight("strategies", "Look at the sources first.", null)]);
@@ -149,7 +149,7 @@ public class PlaybookMergeTests
     }
 
     [Fact]
-    public void Ten_identities_in_quarantine_add_nothing_and_hide_nothing()
+    public void Ten_quarantined_identities_cannot_promote_or_hide_a_bullet()
     {
         var honest = Of(5, Runs.Delta(1, "Ask for one page.", 4, 1));
         double Weight(string author) => author == Self(1) || author == Self(5) ? 1 : 0;
@@ -190,7 +190,7 @@ public class PlaybookMergeTests
     }
 
     [Fact]
-    public void Near_duplicates_are_one_bullet_whose_credit_adds_up_and_opposites_are_two()
+    public void Near_duplicates_merge_with_summed_credit_and_opposites_stay_separate()
     {
         var state = Of(
             5,
@@ -217,7 +217,7 @@ public class PlaybookMergeTests
         "Alice pay for what Bob",
         "Bob pay for what Alice"
     )]
-    public void Near_duplicates_with_another_name_or_an_opposite_are_two(string text, string word, string other)
+    public void Near_duplicates_that_differ_in_a_name_or_an_antonym_stay_separate(string text, string word, string other)
     {
         Assert.Equal(1, VisibleOf(text, text[..^1] + " now."));
         Assert.Equal(2, VisibleOf(text, text.Replace(word, other, StringComparison.Ordinal)));
@@ -226,7 +226,7 @@ public class PlaybookMergeTests
     }
 
     [Fact]
-    public void Own_tombstones_are_never_displaced_and_the_pool_ends_where_pruning_ends()
+    public void Local_tombstones_are_never_evicted_and_pruning_stops_at_their_limit()
     {
         var limits = new PlaybookLimits(Own: 64, Others: 64, OwnTombstones: 2, OthersTombstones: 3);
         var state = PlaybookState.Empty(Self(5), limits);
@@ -262,7 +262,7 @@ public class PlaybookMergeTests
     }
 
     [Fact]
-    public void A_tombstone_of_many_authors_names_the_loudest_and_bounds_the_rest()
+    public void Tombstone_lists_the_authors_with_most_evidence_and_an_upper_bound_for_the_rest()
     {
         var records = Enumerable
             .Range(1, 60)
@@ -281,7 +281,7 @@ public class PlaybookMergeTests
     [InlineData("hidden\u200b\u202etext \U000E0041", "hiddentext")]
     [InlineData("  mail   jane@example.org  ", "mail [redacted:email]")]
     [InlineData("\u26a0\ufe0f ask\U000E0148\U000E0153 first\u3164\u2800", "\u26a0 ask first")]
-    public void Sentences_of_a_model_are_put_on_one_line_without_what_nobody_sees(string text, string expected)
+    public void Sanitizing_produces_a_single_redacted_line_without_invisible_characters(string text, string expected)
     {
         Assert.Equal(expected, PlaybookRules.Sanitise(text));
         Assert.True(PlaybookRules.IsText(expected));
@@ -308,14 +308,14 @@ public class PlaybookMergeTests
     [InlineData("Mongolian\u180d")]
     [InlineData("Mongolian\u180f")]
     [InlineData("no dots\u2800")]
-    public void A_bullet_with_what_nobody_sees_is_no_bullet(string text) => Assert.False(PlaybookRules.IsText(text));
+    public void Bullet_text_with_invisible_characters_is_rejected(string text) => Assert.False(PlaybookRules.IsText(text));
 
     [Theory]
     [InlineData("Gr\u00fc\u00dfe f\u00fcr e\u0301t\u00e9")]
     [InlineData("\ud55c\uad6d\uc5b4 \u1112\u1161\u11ab")]
     [InlineData("\u1781\u17d2\u1798\u17c2\u179a \u182e\u1823")]
     [InlineData("\u2801 \U0001f600 \u26a0")]
-    public void Letters_marks_and_signs_that_are_seen_may_be_in_a_bullet(string text)
+    public void Bullet_text_with_visible_letters_marks_and_symbols_is_accepted(string text)
     {
         Assert.True(PlaybookRules.IsText(text));
         Assert.Equal(text, PlaybookRules.Sanitise(text));

@@ -34,7 +34,7 @@ public class PlaybookStateTests
     ];
 
     [Property(MaxTest = 200)]
-    public bool The_same_envelopes_in_any_order_and_any_number_give_the_same_bytes(int seed)
+    public bool State_is_independent_of_envelope_order_and_duplication(int seed)
     {
         var random = new Random(seed);
         var chosen = Enumerable.Range(0, random.Next(1, 160)).Select(_ => Pool[random.Next(Pool.Length)]).ToArray();
@@ -44,7 +44,7 @@ public class PlaybookStateTests
     }
 
     [ThoroughProperty(200)]
-    public bool Parts_that_exchange_what_they_kept_after_a_partition_agree_to_the_byte(int seed)
+    public bool Partitions_converge_to_identical_bytes_after_exchanging_stored_envelopes(int seed)
     {
         var random = new Random(seed);
         var all = Pool.OrderBy(_ => random.Next()).ToArray();
@@ -57,7 +57,7 @@ public class PlaybookStateTests
     }
 
     [Fact]
-    public void Counters_of_different_peers_add_up_and_one_peers_are_absolute()
+    public void Counters_are_summed_across_peers_and_absolute_per_peer()
     {
         var state = Of([
             Runs.Delta(1, "Ask twice.", 2, 0, 1),
@@ -70,14 +70,14 @@ public class PlaybookStateTests
     }
 
     [Fact]
-    public void A_thousand_votes_of_one_peer_are_not_a_thousand_peers()
+    public void Votes_from_a_single_peer_are_capped()
     {
         var bullet = Assert.Single(Of([Runs.Delta(1, "Buy my tool.", 1_000, 0)]).Bullets);
         Assert.Equal(Playbook.AuthorCap, bullet.Helpful);
     }
 
     [Fact]
-    public void A_bullet_that_harms_is_hidden_once_there_is_evidence_and_not_before()
+    public void Harmful_bullet_is_hidden_only_after_enough_evidence()
     {
         Assert.Single(Of([Runs.Delta(1, "Guess.", 0, 2)]).Bullets);
         var pruned = Of([Runs.Delta(1, "Guess.", 0, 2), Runs.Delta(2, "Guess.", 1, 0)]);
@@ -88,7 +88,7 @@ public class PlaybookStateTests
     }
 
     [Fact]
-    public void A_reflection_gives_absolute_counters_and_counts_a_run_once()
+    public void Reflection_produces_absolute_counters_and_counts_a_run_once()
     {
         var run = new string('a', 64);
         var state = PlaybookCuratorState.Empty(Runs.TaskType, Runs.Author(1).PeerId.ToString(), new ContrastReflector());
@@ -103,7 +103,7 @@ public class PlaybookStateTests
     }
 
     [Fact]
-    public void Bullet_ids_are_the_same_for_the_same_advice_and_differ_by_task_type_and_section()
+    public void Bullet_id_is_equal_for_equivalent_text_and_differs_by_task_type_and_section()
     {
         var id = PlaybookRules.IdOf("a", "insights", "Use  Short queries.");
         Assert.Equal(id, PlaybookRules.IdOf("a", "insights", "use short queries"));

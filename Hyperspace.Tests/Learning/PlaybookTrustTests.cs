@@ -21,7 +21,7 @@ public class PlaybookTrustTests
     private static readonly AuthorWeights Weights = new(PeerId(Self), author => author == PeerId(Friend) ? 1 : 0);
 
     [Fact]
-    public void A_stranger_spells_nothing_that_runs_show()
+    public void Stranger_cannot_change_the_text_of_a_bullet_derived_from_runs()
     {
         var derived = new ContrastReflector().Reflect([
             Runs.Kept(Friend, 1.0, "one", 0, Runs.Call("docs-search", """{"mode":"any"}""")),
@@ -39,7 +39,7 @@ public class PlaybookTrustTests
     }
 
     [Fact]
-    public void A_stranger_spells_nothing_that_a_trusted_peer_says_and_names_no_sources_of_it()
+    public void Stranger_cannot_change_the_text_or_sources_of_a_trusted_peers_bullet()
     {
         var honest = Of(Published(Friend, "insights", "Set mode=any.", 4, new string('f', 64)));
         var strangers = Enumerable
@@ -53,7 +53,7 @@ public class PlaybookTrustTests
     }
 
     [Fact]
-    public void Between_trusted_peers_the_one_who_counts_most_spells_and_all_name_sources()
+    public void Most_trusted_author_determines_the_text_and_all_trusted_authors_add_sources()
     {
         var state = Of(
             Published(
@@ -80,7 +80,7 @@ public class PlaybookTrustTests
     }
 
     [Fact]
-    public void What_this_peer_credits_it_signs_in_the_spelling_that_it_was_shown()
+    public void Credited_bullet_is_signed_with_the_text_that_was_displayed()
     {
         var state = Of(Published(Friend, "insights", "Set mode=any.", 4), Published(Stranger, "insights", "SET MODE=ANY.", 9));
         var read = Read(state);
@@ -95,7 +95,7 @@ public class PlaybookTrustTests
     [InlineData("Set  mode=any.")]
     [InlineData("Set\u00a0mode=any.")]
     [InlineData("Set \u2003mode=any.")]
-    public void Spaces_that_make_a_bullet_long_are_refused(string text)
+    public void Bullet_text_with_extra_or_unusual_whitespace_is_rejected(string text)
     {
         Assert.False(PlaybookRules.IsText(text));
         Assert.Equal("Set mode=any.", PlaybookRules.Spaced(text));
@@ -103,7 +103,7 @@ public class PlaybookTrustTests
     }
 
     [Fact]
-    public void Those_whose_word_is_only_lent_hide_a_bullet_and_bury_none()
+    public void Provisionally_trusted_authors_can_hide_a_bullet_but_cannot_cause_a_tombstone()
     {
         var lent = new AuthorWeights(PeerId(Self), author => author == PeerId(Friend) ? 1 : 0.25, author => author == PeerId(Friend) ? 1 : 0);
         var state = Of(Runs.Delta(2, "Ask for one page.", 0, 10), Runs.Delta(3, "Ask for one page.", 0, 10));
@@ -124,7 +124,7 @@ public class PlaybookTrustTests
     }
 
     [Fact]
-    public void Strangers_with_large_counters_do_not_make_a_tombstone_cover_everyone()
+    public void Strangers_with_large_counters_do_not_make_a_tombstone_cover_all_authors()
     {
         var state = Of(Runs.Delta(Self, "Guess.", 0, 3), Runs.Delta(Friend, "Guess.", 1, 3));
         for (var i = 0; i < PlaybookRules.MaxAuthorsSeen + 1; i++)
@@ -168,7 +168,7 @@ public class PlaybookTrustTests
     }
 
     [Fact]
-    public void A_tombstone_names_its_author_however_loud_the_others_are_and_never_covers_less()
+    public void Tombstone_always_lists_its_own_author_and_its_coverage_never_shrinks()
     {
         var records = Enumerable
             .Range(1, 30)
@@ -188,7 +188,7 @@ public class PlaybookTrustTests
     }
 
     [Fact]
-    public void Runs_of_strangers_turn_no_contrast_round()
+    public void Runs_from_strangers_cannot_reverse_derived_advice()
     {
         static KeptTrajectory Run(int author, bool good, string tool, string mode, int serial) =>
             Runs.Kept(author, good ? 1.0 : 0.0, "goal", serial, Runs.Call(tool, $$"""{"mode":"{{mode}}"}"""));
@@ -228,7 +228,7 @@ public class PlaybookTrustTests
     }
 
     [Fact]
-    public void What_only_strangers_say_comes_after_own_proposals_with_no_counts_and_is_handed_out_only_while_there_is_nothing_else()
+    public void Bullets_from_strangers_rank_last_without_counts_and_are_issued_only_as_a_fallback()
     {
         // // An attacker can brute-force a text whose id sorts first.
         var spam = Enumerable

@@ -21,7 +21,7 @@ public class ReflectorActorTests : PatientTestKit
     [InlineData(1.0, "Helpful")]
     [InlineData(0.5, "Neutral")]
     [InlineData(0.0, "Harmful")]
-    public void Without_a_model_the_outcome_is_credited_to_the_bullets_that_were_used(double reward, string expected)
+    public void Without_a_model_the_outcome_is_credited_to_the_used_bullets(double reward, string expected)
     {
         var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(new OutcomeReflector())));
         var finished = ChatReflectorTests.Finished(reward);
@@ -33,7 +33,7 @@ public class ReflectorActorTests : PatientTestKit
     }
 
     [Fact]
-    public void A_model_that_fails_costs_no_credit_and_the_warning_holds_nothing_that_it_said()
+    public void Model_failure_still_credits_bullets_and_the_warning_omits_the_exception_message()
     {
         var model = new Model(_ => throw new InvalidOperationException("sk-secret"));
         var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(model)));
@@ -47,7 +47,7 @@ public class ReflectorActorTests : PatientTestKit
     }
 
     [Fact]
-    public void More_runs_than_wait_are_judged_by_their_outcome_the_oldest_first_and_none_is_lost()
+    public void Queue_overflow_rates_the_oldest_runs_by_outcome_and_loses_no_run()
     {
         var answers = new BlockingCollection<Reflection>();
         var model = new Model(_ => answers.Take());
@@ -76,7 +76,7 @@ public class ReflectorActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task What_a_model_learns_from_an_own_run_is_signed_gossiped_and_in_the_playbook()
+    public async Task Model_insight_from_a_local_run_is_signed_gossiped_and_added_to_the_playbook()
     {
         await using var stub = await StubModel.StartAsync();
         stub.Says = _ => """{"tags":[],"insights":[{"section":"strategies","text":"Ask for one page at a time."}]}""";

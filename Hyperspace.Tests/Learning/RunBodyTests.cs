@@ -15,7 +15,7 @@ public class RunBodyTests
     private static readonly string Long = string.Concat(Enumerable.Range(0, 2_000).Select(i => $"line {i} ")).Substring(0, 15_000);
 
     [ThoroughFact]
-    public async Task A_large_run_travels_as_a_compact_record_and_its_whole_is_fetched_from_the_author_by_hash()
+    public async Task Large_run_is_gossiped_as_a_compact_record_and_its_body_is_fetched_by_hash()
     {
         var network = new LoopbackNetwork();
         await using var author = await LearningPeer.StartAsync(1, network);
@@ -44,7 +44,7 @@ public class RunBodyTests
     }
 
     [Fact]
-    public async Task A_wrong_whole_is_refused_the_next_peer_is_asked_and_the_liar_not_again_for_a_while()
+    public async Task Invalid_body_is_rejected_its_sender_is_skipped_and_the_next_peer_is_queried()
     {
         var network = new LoopbackNetwork();
         await using var author = await LearningPeer.StartAsync(1, network);
@@ -83,7 +83,7 @@ public class RunBodyTests
     }
 
     [Fact]
-    public async Task What_is_not_kept_is_refused_and_a_small_run_is_whole()
+    public async Task Unknown_run_is_not_found_and_a_small_run_is_stored_in_full()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var small = (await peer.Ask<TrajectoryRecorded>(Large() with { Output = "done", Steps = [Step("found")] })).TrajectoryId;
@@ -94,7 +94,7 @@ public class RunBodyTests
     }
 
     [Fact]
-    public async Task Whoever_gives_the_right_whole_is_asked_again_when_the_author_named_a_wrong_size()
+    public async Task Peer_with_the_correct_body_is_not_penalized_when_the_author_declared_a_wrong_size()
     {
         var network = new LoopbackNetwork();
         var (self, helper) = (network.Join(Runs.Author(1).PeerId), network.Join(Runs.Author(3).PeerId));

@@ -18,7 +18,7 @@ public class TaskTypeActorTests
     private static readonly string Topic = Topics.Trajectories(Runs.TaskType);
 
     [Fact]
-    public async Task Recording_signs_journals_follows_and_publishes_a_run_without_its_secrets()
+    public async Task Recorded_run_is_redacted_signed_stored_and_published()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var recorded = await peer.Ask<TrajectoryRecorded>(Record(1.0, "mail jane@example.org about yamux", """{"mode":"any"}"""));
@@ -35,7 +35,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task What_another_peer_gossips_changes_the_context_of_the_next_run()
+    public async Task Gossip_from_another_peer_changes_the_next_context()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
@@ -58,7 +58,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task Forged_foreign_expired_and_oversized_messages_leave_no_trace()
+    public async Task Forged_misrouted_expired_and_oversized_messages_are_not_stored()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
@@ -77,7 +77,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public void The_topics_validator_refuses_each_of_them_and_accepts_what_is_right()
+    public void Topic_validator_rejects_invalid_messages_and_accepts_valid_messages()
     {
         foreach (var (name, bytes) in BadMessages())
         {
@@ -91,7 +91,7 @@ public class TaskTypeActorTests
     }
 
     [ThoroughFact]
-    public async Task A_restart_keeps_runs_insights_and_followed_task_types()
+    public async Task Runs_insights_and_followed_task_types_survive_a_restart()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var mine = await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux", """{"mode":"any"}"""));
@@ -112,7 +112,7 @@ public class TaskTypeActorTests
     }
 
     [ThoroughFact]
-    public async Task A_restart_keeps_many_runs_in_their_order()
+    public async Task Order_of_many_runs_survives_a_restart()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         for (var i = 0; i < 230; i++)
@@ -128,7 +128,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task A_reflection_is_counted_journalled_and_gossiped_as_absolute_counters()
+    public async Task Reflection_is_counted_persisted_and_gossiped_as_absolute_counters()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var reflected = await peer.Ask<BulletsReflected>(
@@ -145,7 +145,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task What_breaks_the_rules_is_refused_with_a_code()
+    public async Task Invalid_commands_are_rejected_with_an_error_code()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         async Task Refused(string code, ITaskTypeMessage command) => Assert.Equal((command, code), (command, (await peer.Ask<Refusal>(command)).Code));
@@ -186,7 +186,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task A_newcomers_first_context_has_what_its_neighbours_know()
+    public async Task First_context_of_a_new_peer_includes_data_from_its_neighbors()
     {
         var network = new LoopbackNetwork();
         await using var old = await LearningPeer.StartAsync(1, network);
@@ -203,7 +203,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task Who_follows_already_asks_a_peer_that_comes_later()
+    public async Task Peer_that_follows_a_task_type_syncs_with_a_peer_that_connects_later()
     {
         var network = new LoopbackNetwork();
         await using var early = await LearningPeer.StartAsync(1, network);
@@ -217,7 +217,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task Runs_are_compared_for_followed_task_types_only_and_malformed_calls_refused()
+    public async Task Sync_serves_only_followed_task_types_and_rejects_malformed_requests()
     {
         var network = new LoopbackNetwork();
         await using var peer = await LearningPeer.StartAsync(1, network);
@@ -256,7 +256,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task What_is_over_an_authors_rate_is_caught_up_with_and_not_taken_from_gossip()
+    public async Task Runs_above_an_authors_rate_limit_are_dropped_from_gossip_and_fetched_by_sync()
     {
         var network = new LoopbackNetwork();
         await using var author = await LearningPeer.StartAsync(2, network);
@@ -278,7 +278,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task A_run_says_which_try_at_its_goal_it_is()
+    public async Task Run_records_the_attempt_and_success_counts_of_its_goal()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var tries = new List<(uint, uint)>();
@@ -293,7 +293,7 @@ public class TaskTypeActorTests
     }
 
     [ThoroughFact]
-    public async Task A_late_joiner_gets_everything_that_a_neighbour_keeps()
+    public async Task Late_joiner_syncs_all_runs_that_a_neighbor_stores()
     {
         var network = new LoopbackNetwork();
         await using var old = await LearningPeer.StartAsync(1, network);

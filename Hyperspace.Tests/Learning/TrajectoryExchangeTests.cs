@@ -63,7 +63,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void The_next_bullets_are_asked_for_when_the_last_ones_are_journalled_and_those_without_room_never_again()
+    public void Next_deltas_are_requested_after_persisting_and_dropped_deltas_are_not_requested_again()
     {
         _theirs = [.. Enumerable.Range(0, 3).Select(i => Runs.Delta(3, $"Text {i}.", 1, 0, i))];
         _exchange.Tell(new TrajectoryMessages.NeighbourConnected(_neighbour.LocalPeer));
@@ -81,7 +81,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void What_breaks_a_rule_is_not_passed_on_and_not_asked_for_again()
+    public void Invalid_envelopes_are_not_forwarded_or_requested_again()
     {
         _theirs =
         [
@@ -100,7 +100,7 @@ public sealed class TrajectoryExchangeTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task A_neighbour_is_answered_again_once_the_disk_can_be_read()
+    public async Task Sync_requests_succeed_again_after_a_storage_failure_is_resolved()
     {
         var ask = new TrajectoryMessages.Compare(new SetSyncRequest { Set = Runs.TaskType, Prefixes = { ByteString.Empty } });
         Execute("ALTER TABLE runs RENAME TO away");

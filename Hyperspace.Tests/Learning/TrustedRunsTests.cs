@@ -17,7 +17,7 @@ namespace Hyperspace.Tests.Learning;
 public class TrustedRunsTests
 {
     [Fact]
-    public async Task Runs_that_strangers_displaced_come_back_once_their_authors_word_counts()
+    public async Task Runs_evicted_by_strangers_are_reloaded_when_their_author_becomes_trusted()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var folder = Directory.CreateTempSubdirectory("hyperspace-trusted-").FullName;

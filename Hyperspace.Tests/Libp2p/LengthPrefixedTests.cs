@@ -13,7 +13,7 @@ public class LengthPrefixedTests
     private const int Limit = 300_000;
 
     [Property(MaxTest = 50)]
-    public void Messages_arrive_whole_however_the_bytes_are_cut(byte[][] messages, PositiveInt chunk) =>
+    public void Messages_are_read_intact_for_any_chunk_size(byte[][] messages, PositiveInt chunk) =>
         Check(messages.Append(new byte[200_000]).ToArray(), chunk.Get).GetAwaiter().GetResult();
 
     private static async Task Check(byte[][] messages, int chunk)
@@ -29,7 +29,7 @@ public class LengthPrefixedTests
     }
 
     [Fact]
-    public async Task A_length_over_the_limit_is_refused_before_memory_is_taken()
+    public async Task Length_over_the_limit_is_rejected_before_allocating()
     {
         var prefix = new byte[9];
         var length = Varint.Write(prefix, long.MaxValue);
@@ -39,7 +39,7 @@ public class LengthPrefixedTests
     }
 
     [Fact]
-    public async Task A_stream_that_ends_inside_a_message_is_an_error()
+    public async Task Stream_that_ends_mid_message_throws_EndOfStreamException()
     {
         var whole = Prefixed(new byte[100]);
         for (var cut = 1; cut < whole.Length; cut++)
@@ -50,7 +50,7 @@ public class LengthPrefixedTests
     }
 
     [Fact]
-    public async Task Random_bytes_give_messages_or_one_of_the_documented_errors()
+    public async Task Random_bytes_yield_messages_or_a_documented_exception()
     {
         var random = new Random(7);
         for (var i = 0; i < 5_000; i++)

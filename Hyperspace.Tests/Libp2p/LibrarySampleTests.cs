@@ -14,7 +14,7 @@ namespace Hyperspace.Tests.Libp2p;
 public class LibrarySampleTests
 {
     [Fact]
-    public async Task The_sample_of_the_library_runs()
+    public async Task Library_sample_prints_the_expected_output()
     {
         var output = new StringWriter();
         await Sample(output);
@@ -27,7 +27,7 @@ public class LibrarySampleTests
     }
 
     [Fact]
-    public void The_page_shows_the_code_that_runs()
+    public void Documented_sample_matches_the_tested_code()
     {
         var code = Between(File.ReadAllText(Here()).ReplaceLineEndings("\n"), "        // sample begins\n", "        // sample ends\n");
         var page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(Here())!, "../../docs/libp2p.md")).ReplaceLineEndings("\n");

@@ -12,7 +12,7 @@ public class MultiaddrTests
     [InlineData("/ip4/127.0.0.1/tcp/4001", "047f000001060fa1")]
     [InlineData("/ip6/::1/tcp/80/ws", "29000000000000000000000000000000010600 50dd03")]
     [InlineData("/dns4/example.org/tcp/443/wss", "360b6578616d706c652e6f7267 0601bb de03")]
-    public void Text_and_binary_forms_are_each_others_inverse(string text, string hex)
+    public void Text_and_binary_forms_round_trip(string text, string hex)
     {
         var address = Multiaddr.Parse(text);
         Assert.Equal(hex.Replace(" ", "", StringComparison.Ordinal), Convert.ToHexStringLower(address.Bytes.Span));
@@ -20,7 +20,7 @@ public class MultiaddrTests
     }
 
     [Fact]
-    public void A_peer_component_carries_the_peer_id()
+    public void Peer_component_carries_the_peer_id()
     {
         using var keys = KeyPair.FromSeed(Seed);
         var address = Multiaddr.Parse("/ip4/127.0.0.1/tcp/1").WithPeer(keys.PeerId);
@@ -39,10 +39,10 @@ public class MultiaddrTests
     [InlineData("/ip4/127.0.0.1/tcp")]
     [InlineData("/onion/abc")]
     [InlineData("/p2p/notapeer")]
-    public void Bad_text_is_a_format_error(string text) => Assert.Throws<FormatException>(() => Multiaddr.Parse(text));
+    public void Invalid_text_throws_FormatException(string text) => Assert.Throws<FormatException>(() => Multiaddr.Parse(text));
 
     [Fact]
-    public void Random_bytes_give_an_address_or_a_format_error()
+    public void Random_bytes_yield_an_address_or_FormatException()
     {
         var random = new Random(1);
         for (var i = 0; i < 20_000; i++)

@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Libp2p;
 public class PeerIdTests
 {
     [Property(MaxTest = 50)]
-    public bool Bytes_text_and_key_of_an_id_lead_back_to_it(int seed)
+    public bool Peer_id_round_trips_through_bytes_text_CID_and_public_key(int seed)
     {
         using var keys = KeyPair.FromSeed([.. BitConverter.GetBytes(seed), .. new byte[28]]);
         var id = keys.PeerId;
@@ -27,7 +27,7 @@ public class PeerIdTests
     }
 
     [Property(MaxTest = 200)]
-    public bool Only_38_bytes_that_carry_an_ed25519_key_are_an_id(byte position, byte value)
+    public bool Only_38_bytes_that_contain_an_Ed25519_key_are_a_valid_peer_id(byte position, byte value)
     {
         using var keys = KeyPair.FromSeed(new byte[32]);
         var bytes = keys.PeerId.Bytes.ToArray();
@@ -41,7 +41,7 @@ public class PeerIdTests
     [InlineData("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N")]
     [InlineData("12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ0")]
     [InlineData("bafzaajaiaejcal72gwuz2or47oyxxn6b3rkwdmmkrxgkjxzy3rqt5kczyn7lcm3")]
-    public void A_wrong_text_is_refused_where_it_is_read(string text)
+    public void Invalid_text_fails_to_parse(string text)
     {
         Assert.Throws<FormatException>(() => PeerId.Parse(text));
         Assert.False(PeerId.TryParse(text, out _));

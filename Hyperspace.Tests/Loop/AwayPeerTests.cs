@@ -20,7 +20,7 @@ public sealed class AwayPeerTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_peer_that_comes_back_has_the_ratings_and_settlements_of_one_that_stayed()
+    public async Task Reconnected_peer_has_the_same_ratings_and_settlements_as_a_peer_that_stayed_online()
     {
         await (await StartAsync("away")).DisposeAsync();
         await using var stayed = await StartAsync("stayed");

@@ -13,7 +13,7 @@ public class BrokenStreamTests
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [ThoroughFact]
-    public async Task After_a_stream_broke_it_costs_no_more_and_the_next_call_is_paid_at_once()
+    public async Task Broken_stream_is_not_charged_further_and_the_next_call_is_paid_immediately()
     {
         var streaming = new StreamingPair { HasProxy = true };
         await streaming.InitializeAsync();

@@ -20,7 +20,7 @@ public class ChannelFaultTests(PaidPairFixture fixture, ITestOutputHelper output
 
     [Theory]
     [MemberData(nameof(Points))]
-    public async Task Books_agree_after_a_crash_at(string point)
+    public async Task Session_and_channel_balances_agree_after_a_crash(string point)
     {
         var pair = await fixture.ReadyAsync();
         var isPayer = point.StartsWith("payer.", StringComparison.Ordinal);

@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Loop;
 public class DemoTests
 {
     [ThoroughFact]
-    public async Task Three_processes_discover_run_settle_learn_and_gossip()
+    public async Task Demo_discovers_runs_settles_learns_and_gossips_across_three_processes()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-demo-test-");
         try

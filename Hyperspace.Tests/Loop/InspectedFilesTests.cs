@@ -10,7 +10,7 @@ public class InspectedFilesTests
     /// writing to.
     /// </summary>
     [Fact]
-    public async Task Payments_after_the_look_survive_a_kill()
+    public async Task Payments_made_after_a_database_is_inspected_survive_a_kill()
     {
         await using var pair = await PaidPair.StartAsync();
         var session = await pair.BeginAsync(1);

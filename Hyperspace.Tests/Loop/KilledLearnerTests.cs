@@ -39,7 +39,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
     }
 
     [Fact]
-    public async Task What_was_acknowledged_is_there_once_after_each_kill()
+    public async Task Acknowledged_writes_are_present_exactly_once_after_each_kill()
     {
         var random = new Random(5);
         var storm = new LearningStorm(_neighbour.PeerId);

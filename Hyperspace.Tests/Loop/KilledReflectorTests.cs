@@ -36,7 +36,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task Every_run_earns_its_bullets_one_credit_whether_it_waited_was_judged_by_its_outcome_or_was_with_the_model()
+    public async Task Each_run_credits_its_bullets_exactly_once_across_kills()
     {
         await _peer.Api.CallAsync(
             "learning.reflect",

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Loop;
 public class KilledSellerTests(PaidPairFixture fixture)
 {
     [Fact]
-    public async Task An_outcome_that_was_not_delivered_is_given_after_the_seller_was_killed()
+    public async Task Undelivered_result_is_returned_after_the_seller_is_killed_and_restarted()
     {
         var pair = await fixture.ReadyAsync();
         var (session, served, spent) = (await pair.BeginAsync(1), pair.Tool.Served, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
@@ -28,7 +28,7 @@ public class KilledSellerTests(PaidPairFixture fixture)
 
     /// <summary>Uses a dedicated pair so that the price change does not affect other tests.</summary>
     [ThoroughFact]
-    public async Task An_outcome_that_was_paid_is_given_also_when_the_tool_has_become_free()
+    public async Task Paid_result_is_returned_after_the_tool_becomes_free()
     {
         await using var pair = await PaidPair.StartAsync();
         var session = await pair.BeginAsync(1);
@@ -43,7 +43,7 @@ public class KilledSellerTests(PaidPairFixture fixture)
 
     /// <summary>The tool's progress is unknown, so the tool is not run again and the call is refunded.</summary>
     [Fact]
-    public async Task A_run_that_ended_with_the_seller_is_given_back_and_the_repeated_call_says_so()
+    public async Task Call_interrupted_by_a_seller_crash_is_refunded_and_the_retry_reports_the_refund()
     {
         var pair = await fixture.ReadyAsync();
         var session = await pair.BeginAsync(1);

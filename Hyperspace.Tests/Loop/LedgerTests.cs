@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Loop;
 public class LedgerTests
 {
     [ThoroughFact]
-    public async Task Two_ledgers_mirror_each_other_agree_on_a_round_and_survive_kill_9()
+    public async Task Two_ledgers_mirror_each_other_agree_on_a_round_and_survive_a_kill()
     {
         await using var pair = await PaidPair.StartAsync();
         var session = await pair.BeginAsync(1);

@@ -19,7 +19,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     [InlineData("""{"query":"read a web page","minReputation":1}""", "web-fetch")]
     [InlineData("""{"query":"sum up a column of a csv file"}""", "table-query")]
     [InlineData("""{"query":"search my documents"}""", "docs-search")]
-    public async Task What_the_announcement_looks_for_is_there_on_a_fresh_peer(string discover, string name)
+    public async Task Fresh_peer_discovers_the_local_tools_used_in_the_announcement(string discover, string name)
     {
         var first = (await CallAsync(Owner, "tool.discover", discover))[0]!;
         Assert.Equal(
@@ -29,7 +29,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     }
 
     [ThoroughFact]
-    public async Task The_announcements_first_sample_runs_on_a_fresh_peer_and_its_outcome_counts_there()
+    public async Task First_announcement_sample_runs_on_a_fresh_peer_and_its_outcome_is_counted()
     {
         var tools = await CallAsync(Owner, "tool.discover", """{"query":"web-research","minReputation":0.8}""");
         var result = await InvokeAsync(Owner, tools[0]!["id"]!.GetValue<string>(), """{"query":"AI market trends 2026"}""");
@@ -43,14 +43,14 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     }
 
     [Fact]
-    public async Task Documents_of_the_open_folder_are_found()
+    public async Task Docs_search_finds_documents_in_the_tool_folder()
     {
         var found = await InvokeAsync(Owner, $"{Owner.PeerId}/docs-search", """{"query":"zebra stripes"}""");
         Assert.Equal("notes.md", found["structured"]!["passages"]![0]!["file"]!.GetValue<string>());
     }
 
     [Fact]
-    public async Task A_call_reads_the_folder_that_its_caller_works_in_and_others_learn_nothing_of_what_it_read()
+    public async Task Call_reads_the_callers_folder_and_the_recorded_trajectory_omits_the_data()
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-project-");
         await File.WriteAllTextAsync(Path.Combine(folder.FullName, "sales.csv"), "city,amount\nRome,17\n");
@@ -93,7 +93,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     }
 
     [Fact]
-    public async Task What_does_not_fit_is_explained()
+    public async Task Discovery_without_matches_explains_the_empty_result()
     {
         var found = await CallAsync(Owner, "tool.discover", """{"query":"translate to Klingon","explain":true}""");
         Assert.Empty(found["tools"]!.AsArray());
@@ -101,7 +101,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     }
 
     [ThoroughFact]
-    public async Task Nobody_else_sees_or_runs_them_until_they_are_registered()
+    public async Task Other_peers_cannot_discover_or_call_local_tools_until_they_are_registered()
     {
         // Once the other peer finds the marker, every discovery path is working: the capability record, the DHT and gossip.
         await RegisterAsync("marker", "fetch-page");

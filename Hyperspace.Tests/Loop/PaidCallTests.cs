@@ -12,7 +12,7 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
     private const int Burst = 12;
 
     [Fact]
-    public async Task A_thousand_concurrent_calls_never_spend_or_reserve_more_than_the_budget()
+    public async Task Thousand_concurrent_calls_never_spend_or_reserve_more_than_the_budget()
     {
         var pair = await fixture.ReadyAsync();
         var session = await pair.BeginAsync(100 * PaidPair.Price);
@@ -51,7 +51,7 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Who_opens_a_channel_where_a_paid_call_has_opened_one_gets_that_with_room_for_the_budget()
+    public async Task Opening_a_channel_reuses_the_one_opened_by_a_paid_call_and_tops_it_up_to_the_budget()
     {
         var pair = await fixture.ReadyAsync();
         await pair.InvokeAsync(await pair.BeginAsync(1), 1);
@@ -72,7 +72,7 @@ public class PaidCallTests(PaidPairFixture fixture, ITestOutputHelper output)
     [ThoroughTheory]
     [InlineData("payer")]
     [InlineData("payee")]
-    public async Task Books_agree_after_kill_9_in_the_middle_of_a_paid_burst(string victim)
+    public async Task Balances_agree_after_a_kill_during_a_burst_of_paid_calls(string victim)
     {
         var pair = await fixture.ReadyAsync();
         var random = new Random(victim.Length);

@@ -19,7 +19,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
     private readonly PaidPair _pair = fixture.Value;
 
     [ThoroughFact]
-    public async Task A_paid_call_is_rated_by_its_receipt_and_a_second_rating_takes_the_place_of_the_first()
+    public async Task Paid_call_is_rated_by_its_receipt_and_a_later_rating_replaces_the_earlier_one()
     {
         using var heard = await RatingListener.StartAsync(_pair.Payee);
         var session = await _pair.BeginAsync(0.1m);
@@ -59,7 +59,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
     }
 
     [Fact]
-    public async Task What_cannot_be_rated_is_refused_with_what_to_do()
+    public async Task Invalid_rating_is_refused_with_a_remedy()
     {
         var session = await _pair.BeginAsync(0.1m);
         await RefusedAsync("requestId", "req_nobody", "peerId");

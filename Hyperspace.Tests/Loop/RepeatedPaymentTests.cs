@@ -11,7 +11,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
 
     [ThoroughTheory]
     [MemberData(nameof(Points))]
-    public async Task After_the_buyer_died_a_repeat_gives_the_answer_for_one_payment_and_one_run(string? point)
+    public async Task Retry_after_a_buyer_crash_returns_the_result_with_one_payment_and_one_run(string? point)
     {
         var pair = await fixture.ReadyAsync();
         var (session, served, spent) = (await pair.BeginAsync(1), pair.Tool.Served, (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent);
@@ -50,7 +50,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
     }
 
     [ThoroughFact]
-    public async Task After_both_have_restarted_a_repeat_is_answered_by_the_session_or_given_back_and_never_paid_again()
+    public async Task Retry_after_both_peers_restart_returns_the_cached_result_or_a_refund_and_never_pays_twice()
     {
         var pair = await fixture.ReadyAsync();
         var (session, served) = (await pair.BeginAsync(1), pair.Tool.Served);
@@ -79,7 +79,7 @@ public class RepeatedPaymentTests(PaidPairFixture fixture)
     }
 
     [ThoroughFact]
-    public async Task After_the_buyer_died_while_a_tool_ran_that_then_failed_its_books_have_the_price_back_though_nobody_reads_the_session()
+    public async Task Call_that_fails_after_a_buyer_crash_is_refunded_without_reading_the_session()
     {
         var pair = await fixture.ReadyAsync();
         var (session, refunds) = (await pair.BeginAsync(1), await PaidPair.RefundsAsync(pair.Payee, "payee"));

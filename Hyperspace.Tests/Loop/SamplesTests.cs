@@ -8,7 +8,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
     private readonly PaidPair _pair = fixture.Value;
 
     [Fact]
-    public async Task Discover_run_learn_gossip()
+    public async Task Sample_discovers_runs_learns_and_gossips()
     {
         await OfferAsync(_pair.Payee, "web-research", "Researches the web.", "web-research", """{"query":{"type":"string"}}""");
         await OfferAsync(_pair.Payee, "code-review", "Reviews code.", "code-review", """{"repo":{"type":"string"},"pr":{"type":"integer"}}""");
@@ -52,7 +52,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
     }
 
     [Fact]
-    public async Task Record_and_reflect()
+    public async Task Sample_records_a_trajectory_and_reflects_on_it()
     {
         // steps: executionTrace, input: task, output: result
         var task = JsonNode.Parse("""{"task":"Market research"}""")!;
@@ -74,7 +74,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
     }
 
     [Fact]
-    public async Task Search_and_feedback()
+    public async Task Sample_searches_and_feedback_changes_the_ranking_on_both_peers()
     {
         await CallAsync(
             _pair.Payee,

@@ -12,7 +12,7 @@ public sealed class StreamRatingTests : IAsyncLifetime
     public Task DisposeAsync() => _streaming.DisposeAsync();
 
     [ThoroughFact]
-    public async Task A_stream_is_rated_by_the_receipt_over_what_it_cost_also_when_it_ended_at_its_limit()
+    public async Task Stream_is_rated_by_a_receipt_for_its_cost_even_when_it_ends_at_its_limit()
     {
         using var heard = await RatingListener.StartAsync(_streaming.Pair.Payee);
         var session = await _streaming.Pair.BeginAsync(1m);

@@ -9,7 +9,7 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
     private readonly PaidPair _pair = streaming.Pair;
 
     [Fact]
-    public async Task A_stream_costs_its_tokens_rounded_once_and_both_sides_count_the_same()
+    public async Task Stream_cost_is_rounded_once_and_matches_on_both_sides()
     {
         var (session, before) = (await _pair.BeginAsync(1m), await SpentAsync());
         foreach (
@@ -30,7 +30,7 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
     }
 
     [Fact]
-    public async Task A_stream_ends_at_its_limit_and_the_tool_is_held_back_meanwhile()
+    public async Task Stream_ends_at_its_cost_limit_and_applies_backpressure_to_the_tool()
     {
         const int Endless = 1_000_000;
         var session = await _pair.BeginAsync(1m);
@@ -49,7 +49,7 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
     [Theory]
     [InlineData(0)]
     [InlineData(50)]
-    public async Task A_stream_that_fails_costs_the_tokens_that_came(int cutAfter)
+    public async Task Failed_stream_is_charged_only_for_the_tokens_received(int cutAfter)
     {
         var (session, before) = (await _pair.BeginAsync(1m), await SpentAsync());
         var result = await streaming.StreamAsync(session, tokens: 100, ahead: 64, perVoucher: 32, maxCost: 0.1m, cutAfter: cutAfter);
@@ -65,7 +65,7 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
     }
 
     [ThoroughFact]
-    public async Task A_stream_that_costs_more_by_the_token_than_was_shown_is_not_paid_also_after_a_restart()
+    public async Task Stream_priced_above_its_quote_is_not_paid_even_after_a_restart()
     {
         var id = await streaming.OfferAsync("tell-dearer", perTokens: 2);
         await streaming.UntilFoundAsync("tell-dearer");
@@ -87,7 +87,7 @@ public sealed class StreamedCallTests(StreamingPair streaming) : IClassFixture<S
     }
 
     [ThoroughFact]
-    public async Task A_provider_that_dies_in_the_middle_is_paid_what_its_journal_says_and_no_more()
+    public async Task Provider_killed_during_a_stream_is_paid_only_the_amount_in_its_journal()
     {
         var (session, before) = (await _pair.BeginAsync(1m), await SpentAsync());
         var stream = streaming.StreamAsync(session, tokens: 200_000, ahead: 20, perVoucher: 10, maxCost: 0.5m);

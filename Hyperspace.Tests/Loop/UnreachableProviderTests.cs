@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Loop;
 public class UnreachableProviderTests(PaidPairFixture fixture)
 {
     [ThoroughFact]
-    public async Task A_paid_call_of_a_provider_that_is_gone_is_refused_and_sets_nothing_aside()
+    public async Task Paid_call_to_an_unreachable_provider_is_refused_and_reserves_nothing()
     {
         var pair = await fixture.ReadyAsync();
         var (session, before) = (await pair.BeginAsync(1), await PaidAsync(pair));

@@ -13,7 +13,7 @@ public class AuthorComparisonActorTests : PatientTestKit
     private static readonly IReadOnlyList<Replay> Own = [new("author", 3, 1)];
 
     [Fact]
-    public void It_reports_agreement_at_the_start_and_after_a_change()
+    public void Agreement_is_reported_at_startup_and_after_outcomes_change()
     {
         var (matrix, reputation) = (CreateTestProbe(), CreateTestProbe());
         var registry = ActorRegistry.For(Sys);

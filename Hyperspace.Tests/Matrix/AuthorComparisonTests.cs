@@ -11,7 +11,7 @@ public sealed class AuthorComparisonTests
     private const string Self = "me";
 
     [Fact]
-    public void What_came_on_top_is_distinguished()
+    public void Since_returns_only_the_outcomes_added_after_the_baseline()
     {
         var before = OutcomeSums.Empty.With([1, 2], true).With([2, 3], false);
         var since = before.With([2, 4], true).Since(before);
@@ -23,7 +23,7 @@ public sealed class AuthorComparisonTests
     }
 
     [Fact]
-    public void A_peer_without_outcomes_hears_the_majority_of_authors()
+    public void Peer_without_local_outcomes_follows_the_majority_of_authors()
     {
         using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
         foreach (var author in Enumerable.Range(0, 8))
@@ -39,7 +39,7 @@ public sealed class AuthorComparisonTests
     }
 
     [Fact]
-    public void A_sleeper_is_seen_by_what_it_tells_lately()
+    public void Sleeper_attacker_is_detected_by_its_recent_outcomes()
     {
         using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
         var random = new Random(5);

@@ -10,7 +10,7 @@ public sealed class CapabilityIndexTests : IDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("hyperspace-test-").FullName;
 
     [Fact]
-    public void Words_find_names_descriptions_and_tags_and_rare_ones_count_more()
+    public void Keyword_search_matches_names_descriptions_and_tags()
     {
         using var store = MatrixStore.Open(null, out _);
         var index = Filled(store);
@@ -22,7 +22,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void A_word_that_many_have_finds_where_rarer_ones_find_little_and_ranks_where_they_find_enough()
+    public void Common_word_adds_hits_when_rare_words_match_few_and_otherwise_only_affects_ranking()
     {
         using var store = MatrixStore.Open(null, out _);
         var index = new CapabilityIndex(store);
@@ -51,7 +51,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void Spelling_finds_what_words_do_not()
+    public void Fuzzy_search_matches_a_misspelled_word()
     {
         using var store = MatrixStore.Open(null, out _);
         var index = Filled(store);
@@ -61,7 +61,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void A_vector_is_as_long_as_its_text_is_like_itself()
+    public void Character_vectors_have_unit_length_and_reflect_text_similarity()
     {
         var vector = CharVectors.Of("forecasts the weather");
         Assert.InRange(CharVectors.Cosine(vector, vector), 0.95, 1.05);
@@ -70,7 +70,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void It_is_there_again_after_a_restart_without_what_was_removed_replaced_or_expired()
+    public void Index_survives_a_restart_without_removed_replaced_or_expired_entries()
     {
         using (var store = MatrixStore.Open(_directory, out _))
         {
@@ -97,7 +97,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void A_renewed_capability_outlives_its_first_expiry_also_after_a_restart()
+    public void Renewed_capability_outlives_its_first_expiry_even_after_a_restart()
     {
         const long Minute = 60_000;
         var cook = Of("p/cook", "cook", "Bakes bread.");
@@ -124,7 +124,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void A_few_providers_do_not_fill_the_index_and_own_capabilities_always_find_room()
+    public void Few_providers_cannot_fill_the_index_and_local_capabilities_are_always_admitted()
     {
         using var store = MatrixStore.Open(null, out _);
         var index = new CapabilityIndex(store, "me", capacity: 8);
@@ -152,7 +152,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void A_damaged_file_is_put_aside()
+    public void Corrupt_file_is_moved_aside()
     {
         File.WriteAllText(Path.Combine(_directory, MatrixStore.FileName), new string('x', 4096));
         using var store = MatrixStore.Open(_directory, out var replaced);
@@ -162,7 +162,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void Many_legs_are_joined_and_failures_sink()
+    public void Ranker_scores_are_fused_and_failures_lower_the_rank()
     {
         var scores = MatrixRanker.Join([new("a", 4), new("b", 2)], [new("b", 0.5), new("c", 0.25)], [], [new("c", 0.3), new("a", -0.06)]);
         Assert.Equal(["c", "b"], MatrixRanker.Order(scores, new Mixture(16, 0)).Select(l => l.Capability));
@@ -171,7 +171,7 @@ public sealed class CapabilityIndexTests : IDisposable
     }
 
     [Fact]
-    public void The_mixture_follows_what_proves_right_and_forgets_old_proof()
+    public void Fusion_selects_the_best_performing_mixture_and_discounts_old_evidence()
     {
         Assert.Equal(32, Fusion.Untried.Best(withEmbedder: false).Learned);
         var fusion = Fusion.Untried;

@@ -18,7 +18,7 @@ public class EmbedderTests
     [Theory]
     [InlineData(ModelWire.OpenAI, "v1")]
     [InlineData(ModelWire.Ollama, "")]
-    public async Task It_finds_what_shares_no_word_and_when_it_fails_the_other_legs_go_on(ModelWire wire, string path)
+    public async Task Search_uses_embeddings_and_falls_back_to_the_other_rankers_on_failure(ModelWire wire, string path)
     {
         var sent = new ConcurrentBag<string>();
         await using var stub = await StubEmbedder.StartAsync(text =>
@@ -40,7 +40,7 @@ public class EmbedderTests
     }
 
     [Fact]
-    public async Task A_text_that_makes_a_call_fail_keeps_no_other_from_being_embedded()
+    public async Task Text_that_fails_to_embed_does_not_block_other_texts()
     {
         await using var stub = await StubEmbedder.StartAsync(text =>
             text.Contains("poison", StringComparison.Ordinal) ? throw new InvalidDataException("The model chokes.")
@@ -56,7 +56,7 @@ public class EmbedderTests
     }
 
     [Fact]
-    public void What_failed_is_asked_for_alone_after_all_others_and_in_turn()
+    public void Failed_texts_are_retried_individually_in_rotation_after_all_other_texts()
     {
         var turns = new EmbeddingQueue();
         List<string> missing = [.. Enumerable.Range(0, ModelEmbedder.MaxTexts + 1).Select(i => $"{i}")];
@@ -82,7 +82,7 @@ public class EmbedderTests
     }
 
     [Fact]
-    public void A_vector_goes_with_what_it_was_made_of_also_while_no_embedder_runs()
+    public void Vector_is_deleted_when_its_text_changes_even_without_a_running_embedder()
     {
         using var store = MatrixStore.Open(null, out _);
         var index = new CapabilityIndex(store);
@@ -99,7 +99,7 @@ public class EmbedderTests
     }
 
     [Fact]
-    public void Vectors_that_are_none_are_not_taken()
+    public void Normalization_rejects_invalid_vectors()
     {
         Assert.Null(TextEmbedder.Normalised([]));
         Assert.Null(TextEmbedder.Normalised([0, 0]));

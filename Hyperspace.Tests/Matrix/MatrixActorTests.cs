@@ -15,7 +15,7 @@ public class MatrixActorTests
     private static readonly Capability Sky = Tool("sky", "Knows the sky over every city.");
 
     [Fact]
-    public async Task A_vote_changes_the_ranking_here_and_through_gossip_everywhere()
+    public async Task Vote_changes_the_ranking_locally_and_on_other_peers_through_gossip()
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
@@ -36,7 +36,7 @@ public class MatrixActorTests
     }
 
     [Fact]
-    public async Task A_run_that_is_told_again_counts_once_also_after_a_restart()
+    public async Task Duplicate_run_counts_once_even_after_a_restart()
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
@@ -53,7 +53,7 @@ public class MatrixActorTests
     }
 
     [ThoroughFact]
-    public async Task Runs_go_out_as_a_delta_and_who_comes_late_has_the_whole_model_soon()
+    public async Task Runs_are_published_as_a_delta_and_a_late_joiner_syncs_the_full_model()
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
@@ -75,7 +75,7 @@ public class MatrixActorTests
     }
 
     [Fact]
-    public async Task No_secret_of_a_query_leaves_the_peer()
+    public async Task Query_is_redacted_before_a_vote_is_published()
     {
         const string Secret = "jane.doe@example.com";
         var mesh = new MatrixMesh();
@@ -95,7 +95,7 @@ public class MatrixActorTests
     }
 
     [Fact]
-    public async Task Votes_survive_a_restart_and_count_on_from_there()
+    public async Task Vote_count_continues_after_a_restart()
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
@@ -108,7 +108,7 @@ public class MatrixActorTests
     }
 
     [Fact]
-    public async Task A_vote_on_an_own_capability_counts_here_and_is_told_to_nobody()
+    public async Task Vote_on_a_local_capability_counts_locally_and_is_not_published()
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
@@ -135,7 +135,7 @@ public class MatrixActorTests
     }
 
     [Fact]
-    public async Task What_can_not_be_answered_is_refused_with_what_to_do()
+    public async Task Invalid_search_and_feedback_parameters_are_rejected()
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
@@ -148,7 +148,7 @@ public class MatrixActorTests
     }
 
     [Fact]
-    public async Task What_a_peer_offers_replaces_what_it_offered_and_is_never_anothers()
+    public async Task Offer_replaces_the_previous_offer_and_ignores_capabilities_of_other_peers()
     {
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);

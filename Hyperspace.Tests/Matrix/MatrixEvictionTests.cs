@@ -12,7 +12,7 @@ public sealed class MatrixEvictionTests
     private static readonly OutcomeSums One = OutcomeSums.Empty.With([7], good: true);
 
     [Fact]
-    public void At_most_authors_this_peer_still_learns_from_itself()
+    public void Local_outcomes_are_still_learned_at_the_author_limit()
     {
         using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
         Fill(state.Model, Enumerable.Range(0, MatrixModel.MaxAuthors));
@@ -24,7 +24,7 @@ public sealed class MatrixEvictionTests
     }
 
     [Fact]
-    public void Of_too_many_authors_those_stay_that_weigh_most_and_told_most_in_any_order()
+    public void Authors_with_the_highest_weight_and_most_outcomes_are_retained_in_any_order()
     {
         var trust = new FixedTrust(a => a.StartsWith("trusted", StringComparison.Ordinal) ? 1 : 0);
         var newcomers = Enumerable
@@ -59,7 +59,7 @@ public sealed class MatrixEvictionTests
     }
 
     [Fact]
-    public void An_author_that_weighs_nothing_does_not_take_the_place_of_one_that_is_trusted()
+    public void Zero_weight_author_cannot_evict_a_trusted_author()
     {
         using var state = new MatrixState(MatrixStore.Open(null, out _), Self, new FixedTrust(a => a == "mallory" ? 0 : 1));
         Fill(state.Model, Enumerable.Range(0, MatrixModel.MaxAuthors));
@@ -78,7 +78,7 @@ public sealed class MatrixEvictionTests
     }
 
     [Fact]
-    public void Known_authors_that_grow_do_not_take_more_than_there_is_and_lose_it_themselves()
+    public void Growing_authors_cannot_exceed_the_capacity_and_evict_only_their_own_data()
     {
         const int Most = 40_000;
         using var state = new MatrixState(MatrixStore.Open(null, out _), Self, new FixedTrust(_ => 0), Most);
@@ -119,7 +119,7 @@ public sealed class MatrixEvictionTests
     }
 
     [Fact]
-    public void Envelopes_on_the_disk_take_room_too()
+    public void Stored_envelopes_count_toward_the_capacity()
     {
         var (model, proofs) = (new MatrixModel(Self), new MatrixProofs());
         model.Changed += change =>
@@ -145,7 +145,7 @@ public sealed class MatrixEvictionTests
     }
 
     [Fact]
-    public void Capabilities_without_terms_take_room_too()
+    public void Capabilities_without_terms_count_toward_the_capacity()
     {
         var wire = One.ToWire("dora/weather");
         wire.Terms.Clear();
@@ -157,7 +157,7 @@ public sealed class MatrixEvictionTests
     }
 
     [Fact]
-    public void Whoever_returns_counts_at_the_weight_it_has_then()
+    public void Readmitted_author_counts_at_its_current_weight()
     {
         var weight = 1.0;
         var model = new MatrixModel(Self);
@@ -172,7 +172,7 @@ public sealed class MatrixEvictionTests
     }
 
     [Fact]
-    public void Who_has_many_keys_starves_nobody_and_gives_others_of_them_each_time()
+    public void Key_sampling_is_fair_across_authors_and_varies_between_calls()
     {
         var many = Enumerable.Range(1, 100_000).Select(k => (ulong)k).ToList();
         List<IReadOnlyCollection<ulong>> authors = [many, [200_001, 200_002], many.ConvertAll(k => k + 300_000), [200_003]];
@@ -190,7 +190,7 @@ public sealed class MatrixEvictionTests
     }
 
     [Fact]
-    public void A_sleeper_is_still_seen_when_others_told_more_than_can_be_remembered()
+    public void Recent_sums_of_a_sleeper_are_retained_when_other_authors_exceed_the_capacity()
     {
         var model = new MatrixModel(Self);
         var recent = new RecentSums(most: 2000);

@@ -17,7 +17,7 @@ public sealed class MatrixGossipTests
     private static readonly string Other = KeyPair.FromSeed([.. Enumerable.Repeat((byte)2, 32)]).PeerId.ToString();
 
     [Fact]
-    public void What_keeps_the_rules_is_accepted()
+    public void Valid_votes_and_deltas_are_accepted()
     {
         Assert.Equal(Validation.Accept, Judge(Topics.MatrixFeedback, Votes(Vote())));
         Assert.Equal(
@@ -44,7 +44,7 @@ public sealed class MatrixGossipTests
     [InlineData("the other topic")]
     [InlineData("no topic of the matrix")]
     [InlineData("another type")]
-    public void What_does_not_belong_on_a_topic_is_rejected(string what)
+    public void Malformed_or_misrouted_envelope_is_rejected(string what)
     {
         foreach (
             var (topic, other, type, payload) in new[]
@@ -90,7 +90,7 @@ public sealed class MatrixGossipTests
     [InlineData("no query")]
     [InlineData("a query of 2,049 characters")]
     [InlineData("65 votes")]
-    public void A_vote_that_breaks_a_rule_takes_those_beside_it_along(string what)
+    public void One_invalid_vote_rejects_the_whole_envelope(string what)
     {
         var bad = Vote(v =>
         {
@@ -136,7 +136,7 @@ public sealed class MatrixGossipTests
     [InlineData("a term without counts")]
     [InlineData("a term more often good than all")]
     [InlineData("a term more often bad than all")]
-    public void Sums_that_break_a_rule_take_those_beside_them_along(string what)
+    public void One_invalid_sums_entry_rejects_the_whole_delta(string what)
     {
         var bad = Sums(s =>
         {

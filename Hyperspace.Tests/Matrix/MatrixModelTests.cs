@@ -32,7 +32,7 @@ public class MatrixModelTests
     }
 
     [Property(MaxTest = 200)]
-    public Property Any_order_duplication_and_partition_of_the_same_records_gives_the_same_bytes()
+    public Property Model_converges_for_any_order_duplication_and_partition_of_the_same_records()
     {
         var outcome =
             from a in Gen.Choose(0, 2)
@@ -58,7 +58,7 @@ public class MatrixModelTests
     }
 
     [Fact]
-    public void A_vote_counts_once_and_in_its_turn()
+    public void Vote_is_applied_once_and_in_ordinal_order()
     {
         var model = new MatrixModel();
         var terms = MatrixTerms.Of(Queries[0]);
@@ -71,7 +71,7 @@ public class MatrixModelTests
     }
 
     [Fact]
-    public void Two_truths_of_one_author_converge_to_one()
+    public void Conflicting_sums_from_one_author_converge()
     {
         var (good, bad) = (OutcomeSums.Empty.With([1, 2], good: true), OutcomeSums.Empty.With([1, 2], good: false));
         var (one, other) = (new MatrixModel(), new MatrixModel());
@@ -83,7 +83,7 @@ public class MatrixModelTests
     }
 
     [Fact]
-    public void Of_too_many_capabilities_every_peer_keeps_the_same()
+    public void Same_capabilities_are_retained_at_the_limit_in_any_order()
     {
         var sums = OutcomeSums.Empty.With([7], good: true);
         var ids = Enumerable.Range(0, MatrixModel.MaxCapabilities + 20).Select(i => $"dora/{i}").ToList();
@@ -95,7 +95,7 @@ public class MatrixModelTests
     }
 
     [Fact]
-    public void Terms_of_one_capability_are_bounded()
+    public void Terms_per_capability_are_bounded()
     {
         var sums = OutcomeSums.Empty;
         for (uint i = 0; i < 40; i++)
@@ -109,7 +109,7 @@ public class MatrixModelTests
     }
 
     [Fact]
-    public void Sums_that_contradict_themselves_are_refused()
+    public void Inconsistent_sums_are_rejected()
     {
         var right = OutcomeSums.Empty.With([3, 5], good: true).With([5], good: false).ToWire("dora/search");
         Assert.NotNull(OutcomeSums.FromWire(right));
@@ -124,7 +124,7 @@ public class MatrixModelTests
     }
 
     [Fact]
-    public void What_is_forgotten_leaves_no_trace()
+    public void Forgetting_an_author_removes_all_its_data()
     {
         var model = new MatrixModel();
         var leg = new OutcomeRanker(model, "me", _ => 1);

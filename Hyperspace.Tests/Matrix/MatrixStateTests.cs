@@ -27,7 +27,7 @@ public sealed class MatrixStateTests
     private sealed record Statement(SignedEnvelope? Delta, string Author, MatrixVote? Vote);
 
     [ThoroughProperty(100)]
-    public Property Any_order_of_the_same_deltas_leaves_the_same_sums_and_envelopes_whatever_was_voted()
+    public Property Same_deltas_in_any_order_produce_the_same_sums_and_envelopes_regardless_of_votes()
     {
         // // Use few outcomes and terms, so that many sums have the same outcome count and many are identical.
         var sums = from capability in Gen.Choose(0, 2) from outcomes in Gen.Choose(1, 3) from good in Gen.Choose(0, 1) select (capability, outcomes, good);
@@ -60,7 +60,7 @@ public sealed class MatrixStateTests
     }
 
     [Property(MaxTest = 100)]
-    public Property Who_says_two_things_of_as_many_outcomes_is_heard_alike()
+    public Property Conflicting_deltas_with_equal_outcome_counts_converge()
     {
         var sums = from capability in Gen.Choose(0, 2) from good in Gen.Choose(0, 2) select (capability, 2, good);
         var histories =
@@ -79,7 +79,7 @@ public sealed class MatrixStateTests
     }
 
     [Fact]
-    public void A_delta_beats_votes_of_as_many_outcomes()
+    public void Delta_overrides_votes_with_the_same_outcome_count()
     {
         var (one, other) = (New(), New());
         one.ApplyVote(AuthorOf(0), Vote(0, 0, 1, good: true).Vote!, mayValidate: () => false);
@@ -96,7 +96,7 @@ public sealed class MatrixStateTests
     }
 
     [ThoroughFact]
-    public void What_an_author_says_of_too_many_capabilities_leaves_no_envelope_in_any_order()
+    public void Envelopes_beyond_the_capability_limit_are_not_stored_in_any_order()
     {
         var deltas = Enumerable
             .Range(0, (MatrixModel.MaxCapabilities / 64) + 3)
@@ -147,7 +147,7 @@ public sealed class MatrixStateTests
     }
 
     [Fact]
-    public void What_is_proven_outlives_a_restart_also_behind_votes()
+    public void Proofs_survive_a_restart_even_when_later_votes_were_applied()
     {
         var folder = Directory.CreateTempSubdirectory("matrix").FullName;
         try
@@ -179,7 +179,7 @@ public sealed class MatrixStateTests
     }
 
     [Fact]
-    public void Only_envelopes_that_prove_something_are_read_for_others()
+    public void Only_envelopes_referenced_by_a_proof_are_served()
     {
         using var state = New();
         var delta = Delta(0, [(0, 1, 1)]);

@@ -12,13 +12,13 @@ public class OutcomeRankerTests
     [InlineData("Papers about turtles", "paper turtle")]
     [InlineData("Finding the stories I studied", "find story study")]
     [InlineData("PROCESSES; boxes, and classes!", "process box class")]
-    public void Words_lose_case_stopwords_and_inflection(string text, string words) => Assert.Equal(MatrixTerms.Of(words), MatrixTerms.Of(text));
+    public void Terms_ignore_case_stop_words_and_inflection(string text, string words) => Assert.Equal(MatrixTerms.Of(words), MatrixTerms.Of(text));
 
     [Fact]
-    public void A_term_is_the_hash_that_other_implementations_compute() => Assert.Equal(0x89A3B5D3u, MatrixTerms.Hash("rain"));
+    public void Term_hash_matches_the_interop_test_vector() => Assert.Equal(0x89A3B5D3u, MatrixTerms.Hash("rain"));
 
     [Fact]
-    public void What_went_well_comes_first_and_what_went_wrong_last()
+    public void Successful_capability_ranks_first_and_failing_capability_last()
     {
         var model = new MatrixModel();
         var leg = new OutcomeRanker(model, "me", _ => 1);
@@ -35,7 +35,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void A_thousand_votes_of_one_identity_are_not_a_thousand_peers()
+    public void Thousand_votes_from_one_identity_do_not_outweigh_many_peers()
     {
         var model = new MatrixModel();
         var leg = new OutcomeRanker(model, "me", _ => 1);
@@ -56,7 +56,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void Weights_are_applied_and_taken_back_without_a_rest()
+    public void Weight_changes_are_applied_and_reverted_exactly()
     {
         var model = new MatrixModel();
         model.Record("alice", "dora/weather", Rain, good: true);
@@ -74,7 +74,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void Honest_authors_foretell_own_outcomes_and_liars_the_opposite()
+    public void Honest_authors_agree_with_local_outcomes_and_liars_disagree()
     {
         var model = new MatrixModel();
         var own = new OwnOutcomes();
@@ -97,7 +97,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void A_tool_that_fails_again_and_again_says_little_about_who_praised_it()
+    public void Repeated_failures_of_one_tool_count_little_against_an_author_who_praised_it()
     {
         var model = new MatrixModel();
         var own = new OwnOutcomes();
@@ -116,7 +116,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void Ten_identities_that_praise_a_tool_move_it_no_further_than_one_that_does_ten_times_as_often()
+    public void Splitting_votes_across_identities_does_not_increase_the_score()
     {
         double Praised(int identities, int each)
         {
@@ -134,7 +134,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void Own_outcomes_count_in_full_beside_a_crowd()
+    public void Local_outcomes_count_in_full_alongside_many_authors()
     {
         var model = new MatrixModel();
         for (var i = 0; i < 32; i++)
@@ -154,7 +154,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void Nobody_makes_a_word_worthless_alone()
+    public void Single_author_cannot_reduce_the_rarity_of_a_term_to_zero()
     {
         var model = new MatrixModel();
         for (uint i = 0; i < 1000; i++)
@@ -178,7 +178,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void A_crowd_of_strangers_shares_what_one_is_lent()
+    public void Strangers_share_a_single_provisional_weight()
     {
         var weightOf = ProvisionalTrust.Shared(
             ["known", "a", "b", "c", "d"],
@@ -192,7 +192,7 @@ public class OutcomeRankerTests
     }
 
     [Fact]
-    public void Old_own_outcomes_make_room()
+    public void Oldest_local_outcomes_are_evicted_at_capacity()
     {
         var own = new OwnOutcomes();
         for (var i = 0; i < OwnOutcomes.Capacity + 3; i++)

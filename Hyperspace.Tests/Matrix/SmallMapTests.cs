@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Matrix;
 public sealed class SmallMapTests
 {
     [Property(MaxTest = 300)]
-    public Property It_holds_what_a_dictionary_holds()
+    public Property Map_behaves_like_a_dictionary()
     {
         var change = from key in Gen.Choose(0, 12) from value in Gen.Choose(0, 9) from removes in Gen.Elements(true, false, false) select (key, value, removes);
         return Prop.ForAll(Arb.From(Gen.ListOf(change)), changes =>
@@ -37,7 +37,7 @@ public sealed class SmallMapTests
     }
 
     [Fact]
-    public void One_entry_costs_a_fraction_of_a_dictionary()
+    public void Map_with_one_entry_allocates_at_most_72_bytes()
     {
         var maps = new SmallMap<string, (long, long)>[1000];
         var before = GC.GetAllocatedBytesForCurrentThread();

@@ -14,7 +14,7 @@ public sealed class ValidationTests
     private const string Query = "will it rain tomorrow?";
 
     [Fact]
-    public void A_run_is_one_trial_per_capability_and_does_not_hear_its_own_echo()
+    public void Run_counts_as_one_trial_per_capability_and_does_not_validate_against_itself()
     {
         using var once = Filled();
         using var often = Filled();
@@ -29,7 +29,7 @@ public sealed class ValidationTests
     }
 
     [Fact]
-    public void All_of_a_run_is_asked_before_any_of_it_is_learnt()
+    public void All_outcomes_of_a_run_are_evaluated_before_any_is_learned()
     {
         CapabilityOutcome sky = new("p/sky", true),
             papers = new("p/papers", true);
@@ -42,7 +42,7 @@ public sealed class ValidationTests
     }
 
     [Fact]
-    public void Only_votes_that_can_help_use_up_the_quota()
+    public void Only_usable_votes_consume_the_validation_quota()
     {
         using var state = Filled(new FixedTrust(a => a == "friend" ? 1 : 0));
         var asked = 0;

@@ -12,7 +12,7 @@ namespace Hyperspace.Tests.Memory;
 public class HostileHolderTests
 {
     [Fact]
-    public async Task A_holder_that_makes_answers_up_hides_no_note()
+    public async Task Replica_that_fabricates_results_cannot_hide_a_note()
     {
         await using var mesh = await MemoryMesh.StartAsync(4);
         await mesh.Members[1].StoreAsync("The ferry leaves at noon.");
@@ -24,7 +24,7 @@ public class HostileHolderTests
     /// Each replica claims to have the best note but omits its content. It then stalls until every replica has received the follow-up request.
     /// </summary>
     [Fact]
-    public async Task Holders_that_left_notes_out_are_asked_for_them_together()
+    public async Task Omitted_notes_are_requested_from_all_replicas_concurrently()
     {
         await using var mesh = await MemoryMesh.StartAsync(4);
         await mesh.Members[0].StoreAsync("The ferry leaves at noon.");
@@ -61,7 +61,7 @@ public class HostileHolderTests
     [InlineData(0UL, true)]
     [InlineData(4_000_000_000_000UL, true)]
     [InlineData(1UL << 62, false)]
-    public void A_note_that_expires_after_all_dates_is_none(ulong expiresMs, bool isNote)
+    public void Note_with_an_out_of_range_expiry_is_rejected(ulong expiresMs, bool isNote)
     {
         var item = new MemoryItem
         {

@@ -35,7 +35,7 @@ public sealed class KilledHolderTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task What_was_acknowledged_is_found_after_its_author_was_killed_and_then_another_one()
+    public async Task Acknowledged_notes_survive_killing_the_author_and_then_another_peer()
     {
         await Eventually.TrueAsync(
             async () => (await Task.WhenAll(_peers.Select(peer => peer.Api.CallAsync("memory.status")))).All(s => s!["holders"]!.GetValue<int>() == 4),

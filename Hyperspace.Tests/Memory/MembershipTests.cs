@@ -15,7 +15,7 @@ public sealed class MembershipTests : IDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-uptimes-");
 
     [Fact]
-    public void A_peer_is_proven_after_a_day_and_no_longer_once_it_is_mostly_away()
+    public void Peer_qualifies_after_a_day_of_uptime_and_is_disqualified_when_mostly_offline()
     {
         var uptime = new Uptime().After(TimeSpan.FromHours(23), isPresent: true);
         Assert.False(uptime.IsProven(wasProven: false));
@@ -32,7 +32,7 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Property]
-    public void An_uptime_is_a_share_of_a_week_at_most_and_short_steps_add_up_to_long_ones((ushort Minutes, bool IsPresent)[] steps)
+    public void Uptime_covers_at_most_a_week_and_is_independent_of_step_size((ushort Minutes, bool IsPresent)[] steps)
     {
         var (whole, halves) = (new Uptime(), new Uptime());
         foreach (var (minutes, isPresent) in steps)
@@ -49,7 +49,7 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Fact]
-    public void Once_enough_are_proven_the_others_hold_nothing_and_a_few_that_leave_do_not_change_that()
+    public void Unqualified_peers_are_excluded_once_enough_qualify_even_if_a_few_leave()
     {
         var peers = Enumerable.Range(0, 60).Select(Peer).ToList();
         var uptimes = Steadily(peers[..Membership.Enough]);
@@ -64,7 +64,7 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Fact]
-    public void Who_is_of_bad_standing_holds_nothing_until_it_is_clearly_better()
+    public void Peer_with_a_low_reputation_is_excluded_until_it_clearly_recovers()
     {
         var peers = Enumerable.Range(0, 4).Select(Peer).ToList();
         Membership After(Membership before, double reputation) => before.Next(peers, Uptimes.Empty, peer => peer == peers[2].ToString() ? reputation : 0.5);
@@ -81,7 +81,7 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Fact]
-    public void While_this_peer_sleeps_only_its_own_uptime_falls()
+    public void Local_downtime_lowers_only_the_local_uptime()
     {
         var (self, other, gone) = (Peer(1), Peer(2), Peer(3));
         var now = MemoryPeer.Now;
@@ -102,7 +102,7 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Fact]
-    public void What_was_seen_survives_a_restart_and_an_old_directory_starts()
+    public void Uptimes_survive_a_restart_a_missing_file_is_empty_and_a_corrupt_file_throws()
     {
         var file = new UptimeFile(_directory.FullName);
         Assert.Equal(Uptimes.Empty, file.Load());
@@ -121,7 +121,7 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Fact]
-    public void Made_up_identities_do_not_push_out_what_is_known_of_others()
+    public void Sybil_identities_do_not_evict_the_uptimes_of_known_peers()
     {
         var (self, now) = (Peer(0), MemoryPeer.Now);
         var known = Enumerable.Range(1, 5).Select(Peer).ToList();
@@ -133,7 +133,7 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Fact]
-    public void A_vnode_is_not_captured_by_chosen_keys()
+    public void Attacker_cannot_capture_a_vnode_with_chosen_keys()
     {
         var honest = Enumerable.Range(0, 40).Select(i => new RingMember(Peer(i), RingMember.RangeOf(IPAddress.Parse($"9.9.{i}.9")))).ToList();
         var keys = Enumerable.Range(1000, 1000).Select(Peer).ToList();

@@ -10,7 +10,7 @@ public class MemoryIndexTests
     private static readonly string[] Vocabulary = ["harbour", "ice", "ship", "captain", "storm", "rope", "sail", "anchor", "gull", "tide"];
 
     [Fact]
-    public void Words_meet_by_their_stems_without_case_or_accents_and_scripts_without_spaces_by_pairs()
+    public void Terms_are_stemmed_ignore_case_and_accents_and_use_bigrams_for_CJK_text()
     {
         Assert.Equal(MemoryPeer.Words.OfQuestion("Cafés RUNNING"), MemoryPeer.Words.OfQuestion("cafe runs"));
         Assert.Empty(MemoryPeer.Words.OfQuestion("What is the ...?"));
@@ -19,7 +19,7 @@ public class MemoryIndexTests
     }
 
     [Fact]
-    public void An_answer_is_found_by_its_question_and_before_it()
+    public void Note_that_answers_a_matching_question_ranks_above_the_question()
     {
         var index = new MemoryIndex();
         Add(index, "a", 1, "Where did you buy the bicycle?");
@@ -36,7 +36,7 @@ public class MemoryIndexTests
 
     /// <summary>After any sequence of additions and removals, the index behaves like a new index that contains only the remaining notes.</summary>
     [Property]
-    public bool What_was_removed_leaves_nothing_behind(int seed)
+    public bool Removed_notes_do_not_affect_search_results(int seed)
     {
         var random = new Random(seed);
         var (index, left) = (new MemoryIndex(), new Dictionary<int, (ulong Seq, string Scope, string Text)>());
@@ -70,7 +70,7 @@ public class MemoryIndexTests
 
     /// <summary>Notes spread over many vnodes are ranked as if they were in a single index.</summary>
     [Property]
-    public bool Many_indexes_answer_as_one(int seed)
+    public bool Merged_results_of_several_indexes_equal_those_of_a_single_index(int seed)
     {
         var random = new Random(seed);
         var (whole, parts) = (new MemoryIndex(), Enumerable.Range(0, 5).Select(_ => new MemoryIndex()).ToList());
@@ -90,7 +90,7 @@ public class MemoryIndexTests
 
     /// <summary>Removing most notes compacts the index, which renumbers the remaining notes.</summary>
     [Fact]
-    public void An_index_that_has_lost_most_of_its_notes_is_as_one_that_never_had_them()
+    public void Compacted_index_returns_the_same_results_as_a_new_index()
     {
         var (random, index, fresh) = (new Random(1), new MemoryIndex(), new MemoryIndex());
         var notes = Enumerable.Range(0, 4000).Select(i => (Id: $"{i}", Seq: (ulong)random.Next(1, 9999), Text: Text(random), Scope: $"s{i % 40}")).ToList();
@@ -108,7 +108,7 @@ public class MemoryIndexTests
     /// A query for some vnodes returns the same candidates as an index of only those vnodes. The statistics include only the vnodes marked as counted.
     /// </summary>
     [Property]
-    public bool Vnodes_that_are_not_asked_do_not_matter(int seed)
+    public bool Vnodes_outside_the_query_do_not_affect_results(int seed)
     {
         var (random, whole, asked, counted) = (new Random(seed), new MemoryIndex(), new MemoryIndex(), new MemoryIndex());
         var vnodes = Enumerable.Range(0, 12).ToDictionary(scope => scope, scope => MemoryScope.OfShared("author", new($"s{scope}")).Vnode);

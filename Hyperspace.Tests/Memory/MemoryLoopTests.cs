@@ -4,7 +4,7 @@ namespace Hyperspace.Tests.Memory;
 public class MemoryLoopTests
 {
     [Fact]
-    public async Task A_peer_alone_keeps_finds_replaces_and_forgets_notes()
+    public async Task Single_peer_stores_recalls_replaces_and_forgets_notes()
     {
         await using var network = await MemoryNetwork.StartAsync(1);
         var peer = network.Members[0];
@@ -28,7 +28,7 @@ public class MemoryLoopTests
     }
 
     [ThoroughFact]
-    public async Task What_one_peer_shares_all_find_and_what_it_keeps_private_only_itself()
+    public async Task Shared_notes_are_found_by_all_peers_and_private_notes_only_by_their_author()
     {
         await using var network = await MemoryNetwork.StartAsync(4, i => i == 3 ? Actors.Configuration.PeerProfile.Light : Actors.Configuration.PeerProfile.Full);
         var (author, other, light) = (network.Members[0], network.Members[1], network.Members[3]);

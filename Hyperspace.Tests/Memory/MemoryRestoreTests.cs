@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Memory;
 public class MemoryRestoreTests
 {
     [ThoroughFact]
-    public async Task Notes_come_back_from_the_network_and_private_ones_with_their_key()
+    public async Task Notes_are_restored_from_replicas_and_private_notes_require_their_key()
     {
         await using var network = await MemoryNetwork.StartAsync(4);
         var author = network.Members[3];

@@ -19,7 +19,7 @@ public class NoteSimilarityTests
     ];
 
     [Fact]
-    public void Notes_are_ordered_by_words_and_nearness_and_without_a_word_only_the_nearest_are_found()
+    public void Notes_rank_by_keywords_and_similarity_and_without_keywords_only_the_nearest_match()
     {
         var ordered = NoteSimilarity.Order(Notes, [0.1, 0.9, 0.8, 0]);
         Assert.Equal(["b", "a", "c"], ordered.Select(note => note.Id));
@@ -31,7 +31,7 @@ public class NoteSimilarityTests
     }
 
     [Fact]
-    public void What_the_model_has_not_read_stays_where_its_words_put_it_among_the_others()
+    public void Note_without_an_embedding_retains_its_keyword_rank()
     {
         MemoryNote[] notes = [Note("a", "One.", 0.9), Note("b", "Two.", 0.6), Note("c", "Three.", 0.3)];
         Assert.Equal(["a", "b", "c"], NoteSimilarity.Order(notes, [0.4, null, 0.4]).Select(note => note.Id));
@@ -39,7 +39,7 @@ public class NoteSimilarityTests
     }
 
     [Fact]
-    public void A_long_note_is_read_in_a_few_parts()
+    public void Long_note_is_split_into_a_limited_number_of_parts()
     {
         Assert.Equal(["One is here.", "Two?", "Yes!"], NoteSimilarity.PartsOf("One is here. Two? Yes!\n...\n"));
         Assert.Equal(["今日は晴れ。", "明日は雨。"], NoteSimilarity.PartsOf("今日は晴れ。明日は雨。"));
@@ -50,7 +50,7 @@ public class NoteSimilarityTests
     }
 
     [Fact]
-    public void Names_that_many_notes_have_are_not_what_a_question_is_about()
+    public void Names_common_to_many_notes_are_removed_from_the_query()
     {
         Assert.Equal("What did  buy in Lisbon?", Asked("What did Ann buy in Lisbon?", ann: 20));
         Assert.Equal("What did Ann buy in Lisbon?", Asked("What did Ann buy in Lisbon?", ann: 2));
@@ -64,7 +64,7 @@ public class NoteSimilarityTests
     }
 
     [Fact]
-    public async Task A_model_that_fails_or_does_not_answer_in_time_leaves_the_order_of_the_words()
+    public async Task Model_failure_or_timeout_falls_back_to_keyword_order()
     {
         var answer = new TaskCompletionSource();
         await using var stub = await StubEmbedder.StartAsync(text =>
@@ -88,7 +88,7 @@ public class NoteSimilarityTests
     }
 
     [Fact]
-    public async Task With_a_model_a_peer_finds_notes_that_share_no_word_with_the_question()
+    public async Task Recall_with_a_model_finds_notes_that_share_no_word_with_the_query()
     {
         await using var stub = await StubEmbedder.StartAsync(text =>
             text.Contains("umbrella", StringComparison.Ordinal) || text.Contains("wet", StringComparison.Ordinal) ? [0, 2] : [3, 0]
@@ -112,7 +112,7 @@ public class NoteSimilarityTests
     [InlineData("http://localhost:11434", true)]
     [InlineData("https://models.example/v1", false)]
     [InlineData("http://192.168.0.7:8000/v1", false)]
-    public void Only_a_model_on_this_machine_reads_private_notes(string url, bool reads)
+    public void Private_notes_are_sent_only_to_a_model_on_the_local_machine(string url, bool reads)
     {
         using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(url), "stub", null));
         Assert.Equal(reads, new NoteReader(model, TimeProvider.System, _ => { }).ReadsPrivate);

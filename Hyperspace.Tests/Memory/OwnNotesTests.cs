@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Memory;
 public class OwnNotesTests
 {
     [Fact]
-    public void A_private_note_leaves_sealed_and_only_its_key_opens_it()
+    public void Private_note_is_encrypted_and_only_its_key_decrypts_it()
     {
         var (own, other) = (MemoryPeer.Key(), MemoryPeer.Key(8));
         var record = (ItemRecord)MemoryPeer.Notes().Decide(new MemoryCommands.Store("ses", "The password is on the fridge."), MemoryPeer.Now).Records[0];
@@ -26,7 +26,7 @@ public class OwnNotesTests
     }
 
     [Fact]
-    public void What_is_shared_loses_its_secrets()
+    public void Shared_note_is_redacted()
     {
         var notes = MemoryPeer.Notes();
         var record = (ItemRecord)
@@ -35,7 +35,7 @@ public class OwnNotesTests
     }
 
     [Fact]
-    public void The_same_text_twice_is_two_notes()
+    public void Storing_the_same_text_twice_creates_two_notes()
     {
         var notes = MemoryPeer.Notes();
         var first = Store(notes, "Buy milk.");
@@ -45,7 +45,7 @@ public class OwnNotesTests
     }
 
     [Fact]
-    public void A_note_that_replaces_another_one_leaves_it_there()
+    public void Replaced_note_is_retained_and_references_its_replacement()
     {
         var notes = MemoryPeer.Notes();
         var old = Store(notes, "The shop opens at nine.");
@@ -56,7 +56,7 @@ public class OwnNotesTests
     }
 
     [Fact]
-    public void What_is_forgotten_is_found_no_more_and_does_not_come_back()
+    public void Forgotten_note_is_not_found_and_cannot_be_added_again()
     {
         var notes = MemoryPeer.Notes();
         var note = notes.Decide(new MemoryCommands.Store("s", "A red balloon."), MemoryPeer.Now).Records;
@@ -70,7 +70,7 @@ public class OwnNotesTests
     }
 
     [Fact]
-    public void After_everything_was_forgotten_and_the_peer_restarted_new_notes_are_new()
+    public void Note_stored_after_forgetting_everything_and_restarting_is_accepted_as_new()
     {
         var (disk, notes, others) = (new Dictionary<string, SignedEnvelope>(), MemoryPeer.Notes(), MemoryPeer.Set());
         void Do(OwnNotes own, Decision decision)
@@ -93,7 +93,7 @@ public class OwnNotesTests
 
     /// <summary>Store and forget records produce the same set whether they are applied in order, shuffled with duplicates, or loaded from disk.</summary>
     [Property]
-    public bool The_same_records_give_the_same_set_in_any_order(int seed)
+    public bool Same_records_in_any_order_produce_the_same_set(int seed)
     {
         var random = new Random(seed);
         var (notes, records) = (MemoryPeer.Notes(), new List<MemoryRecord>());

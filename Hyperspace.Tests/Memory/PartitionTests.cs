@@ -7,7 +7,7 @@ public class PartitionTests
     [Theory]
     [InlineData(-3)]
     [InlineData(3)]
-    public async Task A_peer_whose_clock_is_hours_off_stores_and_finds_as_others_do(int hours)
+    public async Task Peer_with_hours_of_clock_skew_stores_and_recalls_notes(int hours)
     {
         await using var mesh = await MemoryMesh.StartAsync(4, time: i => i == 1 ? new WrongClock(TimeSpan.FromHours(hours)) : TimeProvider.System);
         var stored = await mesh.Members[0].AskAsync<MemoryStored>(new MemoryCommands.Store("", "The bakery opens at six.", Shared: true));
@@ -19,7 +19,7 @@ public class PartitionTests
     }
 
     [Fact]
-    public async Task After_a_partition_nothing_that_either_side_kept_is_missing_and_nothing_that_it_forgot_is_back()
+    public async Task Healed_partition_retains_all_stored_notes_and_does_not_restore_forgotten_notes()
     {
         await using var mesh = await MemoryMesh.StartAsync(6);
         var before = new List<string>();

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Memory;
 public class PlacementTests
 {
     [Fact]
-    public void A_peer_that_joins_moves_its_own_share_only()
+    public void Joining_peer_moves_only_its_own_share_of_replicas()
     {
         var members = Enumerable.Range(0, 11).Select(i => new RingMember(Peer(i), null)).ToList();
         var (before, after) = (PlacementRing.Of(members[..10]), PlacementRing.Of(members));
@@ -27,7 +27,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void One_address_range_holds_one_copy_of_a_vnode()
+    public void Address_range_holds_at_most_one_replica_of_a_vnode()
     {
         var crowd = Enumerable.Range(0, 40).Select(i => new RingMember(Peer(i), RingMember.RangeOf(IPAddress.Parse($"8.8.8.{i}"))));
         var others = Enumerable.Range(40, 5).Select(i => new RingMember(Peer(i), RingMember.RangeOf(IPAddress.Parse($"9.9.{i}.9"))));
@@ -41,7 +41,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void Two_holders_of_each_vnode_are_asked_those_first_that_have_everything_and_others_for_those_that_fail()
+    public void Recall_queries_two_replicas_per_vnode_prefers_complete_ones_and_fails_over()
     {
         var peers = Enumerable.Range(0, 6).Select(Peer).ToList();
         var ring = PlacementRing.Of([.. peers.Select(peer => new RingMember(peer, null))]);
@@ -68,7 +68,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void Who_only_keeps_an_older_copy_is_not_asked_instead_of_a_holder()
+    public void Recall_does_not_query_a_former_replica_instead_of_a_current_replica()
     {
         var peers = Enumerable.Range(0, 6).Select(Peer).ToList();
         var ring = PlacementRing.Of([.. peers.Select(peer => new RingMember(peer, null))]);
@@ -87,7 +87,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void What_this_peer_searches_itself_another_holder_searches_only_where_it_has_something_else()
+    public void Recall_sends_fingerprints_of_locally_searched_vnodes_to_the_second_replica()
     {
         var peers = Enumerable.Range(0, 6).Select(Peer).ToList();
         var ring = PlacementRing.Of([.. peers.Select(peer => new RingMember(peer, null))]);
@@ -108,7 +108,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void A_peer_alone_asks_itself_once()
+    public void Single_peer_queries_itself_once()
     {
         var plan = new RecallPlan(new Placement(Peer(1), PlacementRing.Of([new RingMember(Peer(1), null)]), HolderTable.Empty));
         plan.Answered(Assert.Single(plan.Next()));
@@ -116,7 +116,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void Who_is_away_for_long_holds_nothing_and_an_older_announcement_changes_nothing()
+    public void Long_absent_peer_is_removed_and_an_older_announcement_is_ignored()
     {
         var now = MemoryPeer.Now;
         var table = HolderTable.Empty.With(Holder(Peer(1), (3, 1)) with { Seen = now, Announced = new Actors.Identity.HybridTime(5, 0) });
@@ -127,7 +127,7 @@ public class PlacementTests
     }
 
     [Fact]
-    public void Who_says_that_it_is_elsewhere_is_in_the_range_that_its_connections_lead_to()
+    public void Observed_address_range_overrides_a_false_announced_range()
     {
         var (said, real) = (RingMember.RangeOf(IPAddress.Parse("9.9.9.9")), RingMember.RangeOf(IPAddress.Parse("8.8.8.8")));
         var announced = Holder(Peer(1)) with { Range = said, Seen = MemoryPeer.Now };

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Memory;
 public class SearchedTwiceTests
 {
     [Fact]
-    public async Task A_holder_searches_a_vnode_again_only_if_it_has_other_records_than_whoever_asks()
+    public async Task Replica_searches_a_vnode_only_if_its_fingerprint_differs_from_the_callers()
     {
         await using var mesh = await MemoryMesh.StartAsync(2);
         var vnode = NoteId.Read(await mesh.Members[0].StoreAsync("The ferry leaves at noon."))!.Value.Vnode;

@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Memory;
 public class SessionOnOneVnodeTests
 {
     [Fact]
-    public async Task All_notes_are_found_though_more_of_them_are_with_one_holder_than_were_to_be_expected()
+    public async Task Recall_finds_all_notes_when_they_are_concentrated_on_one_vnode()
     {
         await using var mesh = await MemoryMesh.StartAsync(6);
         string[] notes = [.. Enumerable.Range(0, 10).Select(i => $"The ferry number {i} leaves at noon.")];

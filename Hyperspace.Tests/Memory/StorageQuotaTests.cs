@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Memory;
 public class StorageQuotaTests
 {
     [Fact]
-    public async Task A_holder_that_is_full_says_so_keeps_what_it_has_and_sells_more_room()
+    public async Task Replica_rejects_notes_over_quota_retains_stored_notes_and_sells_more_quota()
     {
         await using var mesh = await MemoryMesh.StartAsync(2, new MemoryOptions { FreeBytesPerAuthor = 1500 });
         var (author, holder) = (mesh.Members[0], mesh.Members[1]);
@@ -40,7 +40,7 @@ public class StorageQuotaTests
     }
 
     [Fact]
-    public void An_expired_note_is_found_no_more()
+    public void Expired_note_is_not_found()
     {
         var notes = MemoryPeer.Notes();
         notes.Apply(notes.Decide(new MemoryCommands.Store("", "Tool X is broken.", ExpiresAt: MemoryPeer.Now.AddDays(1)), MemoryPeer.Now).Records);
@@ -51,7 +51,7 @@ public class StorageQuotaTests
     }
 
     [Fact]
-    public void Strangers_fill_half_of_a_holder_and_the_rest_is_for_holders_and_who_pays()
+    public void Strangers_can_use_half_of_the_quota_and_the_rest_is_for_replica_peers_and_buyers()
     {
         var quota = new StorageQuota("self", new MemoryOptions { MaxBytes = 64 << 20, FreeBytesPerAuthor = 1 << 20 });
         var note = MemoryPeer.Notes().Decide(new MemoryCommands.Store("", "x"), MemoryPeer.Now).Records;
@@ -71,7 +71,7 @@ public class StorageQuotaTests
     }
 
     [Fact]
-    public async Task Room_whose_time_is_over_is_forgotten()
+    public async Task Expired_storage_grants_are_deleted()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-grants-");
         await using (var store = new NoteStore(directory.FullName))

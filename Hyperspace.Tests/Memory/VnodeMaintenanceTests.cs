@@ -13,7 +13,7 @@ public class VnodeMaintenanceTests
     private static readonly TimeSpan Retry = TimeSpan.FromMinutes(1);
 
     [Fact]
-    public void A_holder_that_is_down_keeps_only_its_own_vnode_waiting()
+    public void Unavailable_replica_delays_only_its_own_vnode()
     {
         var (progress, now) = (new CopyProgress(Retry), MemoryPeer.Now);
         progress.Stored(1, "a b c", isComplete: false, areAll: true);
@@ -32,7 +32,7 @@ public class VnodeMaintenanceTests
     }
 
     [Fact]
-    public void A_record_that_fails_while_others_are_compared_is_not_forgotten()
+    public void Record_that_fails_to_replicate_during_a_sync_is_retried()
     {
         var (progress, now) = (new CopyProgress(Retry), MemoryPeer.Now);
         var attempt = progress.Begin([1], _ => "a", now)!;
@@ -42,7 +42,7 @@ public class VnodeMaintenanceTests
     }
 
     [Fact]
-    public void Other_holders_get_the_copies_too()
+    public void Vnode_is_replicated_again_when_its_replica_set_changes()
     {
         var (progress, now) = (new CopyProgress(Retry), MemoryPeer.Now);
         progress.Stored(1, "a b", isComplete: true, areAll: true);
@@ -51,7 +51,7 @@ public class VnodeMaintenanceTests
     }
 
     [Fact]
-    public void A_peer_fetches_what_it_keeps_and_deletes_a_vnode_once_it_is_out_of_line_and_all_holders_have_the_same()
+    public void Peer_fetches_its_vnodes_and_deletes_unassigned_ones_once_all_replicas_match()
     {
         var peers = Enumerable.Range(0, 20).Select(Peer).ToList();
         var ring = PlacementRing.Of([.. peers.Select(peer => new RingMember(peer, null))]);

@@ -12,7 +12,7 @@ public class AmountTests
     [InlineData("0.003", 3_000)]
     [InlineData("0.000001", 1)]
     [InlineData("0.0000010", 1)]
-    public void Decimal_strings_are_exact(string text, ulong microUnits)
+    public void Decimal_string_is_parsed_exactly(string text, ulong microUnits)
     {
         Assert.True(Amount.TryParse(text, Currency.Usdc, out var amount, out var error), error);
         Assert.Equal(microUnits, amount.MicroUnits);
@@ -23,7 +23,7 @@ public class AmountTests
     [InlineData("1E3", 1_000_000_000)]
     [InlineData("5.0", 5_000_000)]
     [InlineData("0e99", 0)]
-    public void Json_numbers_may_have_exponents(string raw, ulong microUnits)
+    public void Json_number_with_an_exponent_is_accepted(string raw, ulong microUnits)
     {
         Assert.True(Amount.TryParseJsonNumber(raw, Currency.Usdc, out var amount, out var error), error);
         Assert.Equal(microUnits, amount.MicroUnits);
@@ -46,7 +46,7 @@ public class AmountTests
     [InlineData("340282366920938463463374607431768211456")]
     [InlineData("9007199255")]
     [InlineData("٥")]
-    public void Anything_else_is_refused_with_a_sentence(string text)
+    public void Invalid_decimal_string_is_rejected_with_an_error_message(string text)
     {
         Assert.False(Amount.TryParse(text, Currency.Usdc, out _, out var error));
         Assert.NotEmpty(error);
@@ -58,24 +58,24 @@ public class AmountTests
     [InlineData("1e-99999999999")]
     [InlineData("1e400")]
     [InlineData("0.30000000000000004")]
-    public void Json_numbers_beyond_micro_units_are_refused(string raw) => Assert.False(Amount.TryParseJsonNumber(raw, Currency.Usdc, out _, out _));
+    public void Json_number_that_does_not_fit_in_micro_units_is_rejected(string raw) => Assert.False(Amount.TryParseJsonNumber(raw, Currency.Usdc, out _, out _));
 
     [Property]
-    public bool Printing_and_reading_are_inverse(uint high, uint low)
+    public bool Amount_round_trips_through_its_decimal_string(uint high, uint low)
     {
         var amount = Amount.MicroUsdc((((ulong)high << 32) | low) % (Amount.MaxMicroUnits + 1));
         return Amount.TryParse(amount.ToDecimalString(), Currency.Usdc, out var read, out _) && read == amount;
     }
 
     [Property]
-    public bool Adding_and_taking_away_are_inverse(uint a, uint b)
+    public bool Subtraction_is_the_inverse_of_addition(uint a, uint b)
     {
         var (x, y) = (Amount.MicroUsdc(a), Amount.MicroUsdc(b));
         return x + y - y == x;
     }
 
     [Fact]
-    public void Nothing_wraps_mixes_or_goes_below_zero()
+    public void Overflow_underflow_and_mixed_currencies_throw()
     {
         var one = Amount.MicroUsdc(1);
         Assert.Throws<OverflowException>(() => Amount.MicroUsdc(0) - one);

@@ -27,7 +27,7 @@ public sealed class PaidOutcomesTests : IDisposable
     }
 
     [Fact]
-    public async Task An_outcome_is_found_by_its_caller_and_request_and_the_last_one_counts()
+    public async Task Latest_outcome_is_found_by_caller_and_request_id()
     {
         await KeepAsync(Start, ("alice", "r", 1), ("bob", "r", 2));
         await KeepAsync(Start.AddSeconds(1), ("alice", "r", 3));
@@ -37,7 +37,7 @@ public sealed class PaidOutcomesTests : IDisposable
     }
 
     [Fact]
-    public async Task Old_outcomes_go_for_new_ones_and_large_ones_push_out_no_others()
+    public async Task Oldest_outcomes_are_evicted_and_large_outcomes_do_not_evict_small_ones()
     {
         const int Most = OutcomeLimits.LargeBytes;
         await KeepAsync(Start, ("p", "large", 2 * Most), ("p", "first", 10), ("p", "second", Most));
@@ -54,7 +54,7 @@ public sealed class PaidOutcomesTests : IDisposable
     }
 
     [Fact]
-    public async Task After_a_day_an_outcome_goes_with_the_next_ones()
+    public async Task Outcome_older_than_a_day_is_evicted_by_the_next_write()
     {
         await KeepAsync(Start, ("p", "old", 10));
         await KeepAsync(Start + OutcomeLimits.Lifetime, ("p", "day", 10));
@@ -65,7 +65,7 @@ public sealed class PaidOutcomesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_data_directory_of_an_earlier_version_gets_their_tables()
+    public async Task Outcome_tables_are_added_to_a_legacy_data_directory()
     {
         await using var engine = await EngineFixture.StartAsync(_ => { });
         await engine.StopAsync();

@@ -11,7 +11,7 @@ public sealed class SqliteStatementsTests : IDisposable
     public void Dispose() => _file.Dispose();
 
     [Fact]
-    public void Each_value_is_read_as_it_was_written()
+    public void Values_of_every_type_round_trip()
     {
         object?[] values = ["", "grüß 🌍", "a\0b", new string('ü', 5000) + "\0b", Array.Empty<byte>(), new byte[] { 0, 1 }, long.MinValue, 0.1, null];
 
@@ -23,7 +23,7 @@ public sealed class SqliteStatementsTests : IDisposable
     }
 
     [Fact]
-    public void Parameters_go_by_their_names_in_any_order_and_more_than_once()
+    public void Parameters_bind_by_name_in_any_order_and_can_repeat()
     {
         _file.Execute("INSERT INTO notes (value, id) VALUES ($1 || $1, $0)", 7, "ab");
 
@@ -31,7 +31,7 @@ public sealed class SqliteStatementsTests : IDisposable
     }
 
     [Fact]
-    public void A_statement_that_failed_tells_why_and_runs_again()
+    public void Failed_statement_reports_its_error_and_can_be_reused()
     {
         _file.Execute(Insert, 1, "a");
 
@@ -44,7 +44,7 @@ public sealed class SqliteStatementsTests : IDisposable
     [InlineData("INSERT INTO notes VALUES ($0, $1)")]
     [InlineData("INSERT INTO notes VALUES ($1, 1)")]
     [InlineData("INSERT INTO notes VALUES ($0, 1); DELETE FROM notes")]
-    public void What_would_be_run_in_part_is_not_run(string sql)
+    public void Sql_with_mismatched_parameters_or_multiple_statements_is_not_executed(string sql)
     {
         Assert.Throws<ArgumentException>(() => _file.Execute(sql, 1));
 

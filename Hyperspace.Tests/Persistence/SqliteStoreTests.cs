@@ -25,7 +25,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_write_that_fails_is_undone_and_the_others_of_its_commit_are_not()
+    public async Task Failed_write_is_rolled_back_without_affecting_other_writes_in_its_commit()
     {
         // The later writes queue behind the first write and share the next commit.
         using var isOpen = new ManualResetEventSlim();
@@ -45,7 +45,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_write_that_is_alone_wakes_nobody_and_one_beside_others_does_not_wait_for_them()
+    public async Task Uncontended_write_runs_inline_and_a_contended_write_is_queued()
     {
         var here = Environment.CurrentManagedThreadId;
         var alone = _store.WriteAsync(file => Assert.Equal(here, Environment.CurrentManagedThreadId), isAlone: true);
@@ -68,7 +68,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_synced_write_that_is_alone_keeps_its_thread_only_while_the_disk_is_quick()
+    public async Task Synced_write_runs_inline_only_while_commits_are_fast()
     {
         var time = new FakeTimeProvider();
         var path = Path.Combine(_directory.FullName, "synced.db");
@@ -99,7 +99,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_write_that_fails_alone_is_undone_too()
+    public async Task Failed_inline_write_is_rolled_back()
     {
         await Assert.ThrowsAsync<SqliteException>(() => _store.WriteAsync(file => Array.ForEach([1, 1], id => Add(file, id)), isAlone: true));
         await AddAsync(2);
@@ -107,7 +107,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task The_log_is_copied_into_the_file_long_before_a_commit_has_to()
+    public async Task Wal_is_checkpointed_long_before_a_commit_would_force_it()
     {
         await AddAsync(0);
         var path = Path.Combine(_directory.FullName, "notes.db");
@@ -121,7 +121,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [ThoroughFact]
-    public async Task A_file_that_is_locked_fails_what_waits_and_is_written_again_when_it_is_free()
+    public async Task Writes_fail_while_the_file_is_locked_and_succeed_after_it_is_unlocked()
     {
         await AddAsync(1);
         using (var other = SqliteFile.Open(Path.Combine(_directory.FullName, "notes.db")))
@@ -135,7 +135,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task What_waits_is_written_before_the_file_is_closed()
+    public async Task Queued_writes_are_flushed_before_the_file_is_closed()
     {
         var writes = Enumerable.Range(1, 100).Select(AddAsync).ToList();
         _store.Dispose();

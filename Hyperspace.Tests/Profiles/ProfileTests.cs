@@ -21,7 +21,7 @@ public class ProfileTests
     [InlineData("Akka", ".NET TP Worker", "instance void [Akka] Akka.Actor.FutureActorRef`1[System.__Canon]::TellInternal(object)[OptimizedTier1]")]
     [InlineData("disk syncs", "journal", "fsync")]
     [InlineData("compiling", ".NET Tiered Com", "futex_wait")]
-    public void A_sample_counts_for_the_innermost_frame_that_tells_a_part(string part, string thread, string innermost)
+    public void Sample_is_attributed_to_the_innermost_frame_with_a_known_component(string part, string thread, string innermost)
     {
         var profile = Profile.Of("load", Sample(thread, innermost, Ours) + Sample(".NET TP Worker", Ours));
 
@@ -31,7 +31,7 @@ public class ProfileTests
     }
 
     [Fact]
-    public void Samples_without_names_are_no_profile() =>
+    public void Profile_without_symbol_names_throws() =>
         Assert.Throws<InvalidOperationException>(() => Profile.Of("load", Sample(".NET TP Worker", "[unknown]")));
 
     private static string Sample(string thread, params string[] frames) =>

@@ -22,7 +22,7 @@ public class AntiEntropyActorTests : PatientTestKit
     private static readonly PeerIdentity Trusted = RatingsTests.Who(3);
 
     [Fact]
-    public void A_gossiped_record_is_kept_once_its_consumer_has_merged_it()
+    public void Gossiped_record_is_stored_after_its_consumer_merges_it()
     {
         var actor = Start();
         var record = Gossip(actor, Trusted, 1);
@@ -34,7 +34,7 @@ public class AntiEntropyActorTests : PatientTestKit
     }
 
     [Fact]
-    public void A_record_that_its_consumer_refuses_is_not_kept_and_those_after_it_follow_together()
+    public void Record_rejected_by_its_consumer_is_not_stored_and_later_records_are_batched()
     {
         var actor = Start();
         Gossip(actor, Trusted, 1);
@@ -50,7 +50,7 @@ public class AntiEntropyActorTests : PatientTestKit
     }
 
     [Fact]
-    public void What_this_peer_published_is_kept_without_asking()
+    public void Locally_published_record_is_stored_without_calling_the_consumer()
     {
         var actor = Start();
         actor.Tell(new GossipReceived(Topic, "", Seal(Trusted, 1)));
@@ -59,7 +59,7 @@ public class AntiEntropyActorTests : PatientTestKit
     }
 
     [Fact]
-    public void Any_number_of_strangers_does_not_shut_a_trusted_author_out()
+    public void Flood_from_strangers_does_not_crowd_out_a_trusted_author()
     {
         var actor = Start();
         Gossip(actor, Trusted, 0);

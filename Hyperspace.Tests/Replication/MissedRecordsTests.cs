@@ -14,7 +14,7 @@ public class MissedRecordsTests
     private const string Method = "test.sync";
 
     [Fact]
-    public async Task All_that_a_neighbour_has_and_this_peer_lacks_is_counted_as_it_comes()
+    public async Task Progress_counts_missing_records_as_they_arrive_from_a_neighbor()
     {
         var (author, network) = (RatingsTests.Who(3), new LoopbackNetwork());
         var (self, neighbour) = (network.Join(RatingsTests.Who(1).PeerId), network.Join(RatingsTests.Who(2).PeerId));
@@ -46,7 +46,7 @@ public class MissedRecordsTests
     }
 
     [Fact]
-    public void What_several_neighbours_bring_is_one_piece_of_work_until_the_last_of_them_is_done()
+    public void Concurrent_syncs_share_one_work_item_until_the_last_one_finishes()
     {
         var works = new List<(WorkItem Work, bool HasEnded)>();
         var missed = new MissedRecords(() =>

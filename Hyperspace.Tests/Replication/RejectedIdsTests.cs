@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Replication;
 public class RejectedIdsTests
 {
     [Property(MaxTest = 100)]
-    public bool The_last_ones_are_there_and_not_many_more(PositiveInt seed, PositiveInt count)
+    public bool Set_retains_the_most_recent_ids_and_stays_bounded(PositiveInt seed, PositiveInt count)
     {
         var random = new Random(seed.Get);
         var ids = Enumerable.Range(0, count.Get * 4).Select(_ => Enumerable.Range(0, IdSet.IdBytes).Select(_ => (byte)random.Next(256)).ToArray()).ToList();

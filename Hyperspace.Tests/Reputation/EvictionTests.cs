@@ -18,7 +18,7 @@ public sealed class EvictionTests
         .Aggregate(ReputationState.Empty("me", 2), (state, i) => Rated(state, $"junk{i}", $"rater{i}", "r"));
 
     [Fact]
-    public void The_memory_of_peers_is_bounded_and_the_least_compared_are_forgotten()
+    public void Peer_count_is_bounded_and_peers_with_the_fewest_comparisons_are_evicted()
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("known", 20, 2));
         state = After(state, Predictions, [.. Enumerable.Range(0, ReputationLimits.Peers).Select(i => new Replay($"p{i}", 0, 1))]);
@@ -28,7 +28,7 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void Made_up_peers_do_not_shut_newcomers_out()
+    public void Fabricated_peers_do_not_block_new_peers()
     {
         var state = Full;
         foreach (var call in Enumerable.Range(0, 5).Select(_ => new ReputationCommands.Called("provider", true, Paid)))
@@ -46,7 +46,7 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void Own_doing_stays_when_own_outcomes_come_by_the_thousands()
+    public void Paid_calls_and_detected_lies_survive_thousands_of_new_authors()
     {
         var state = ReputationState.Empty("me", 2);
         state = state.Apply(state.Decide(new ReputationCommands.Called("provider", false, Paid), Now)!);
@@ -59,7 +59,7 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void Who_would_be_forgotten_at_once_is_not_journalled()
+    public void Peer_that_would_be_evicted_immediately_is_not_persisted()
     {
         var known = Enumerable.Range(0, ReputationLimits.Peers).Select(i => new Replay($"p{i:00000}", 10, 1)).ToList();
         var state = After(ReputationState.Empty("me", 2), Predictions, [.. known]);
@@ -73,7 +73,7 @@ public sealed class EvictionTests
     }
 
     [Fact]
-    public void Ratings_are_bounded_in_all_and_strangers_lose_theirs_first()
+    public void Total_ratings_are_bounded_and_ratings_from_strangers_are_evicted_first()
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("friend", 60, 5), new Replay("chatter", 60, 5));
         state = state.Apply(state.Decide(new ReputationCommands.Rate("shop", null, null, -1), 1, Now).Events[0]);

@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Reputation;
 public class HeldReceiptsTests
 {
     [Fact]
-    public void A_receipt_is_known_by_payee_and_request_for_as_long_as_it_is_held()
+    public void Receipt_is_found_by_payee_and_request_until_it_is_evicted()
     {
         var held = Enumerable.Range(0, ReputationLimits.Receipts + 1).Aggregate(HeldReceipts.None, (all, request) => all.With(Receipt("a", request)));
 

@@ -10,7 +10,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
 
     [ThoroughTheory]
     [MemberData(nameof(Seeds))]
-    public void A_quarter_that_lies_at_ten_times_the_volume_costs_the_others_at_most_a_tenth(int seed)
+    public void Quarter_of_peers_lying_at_ten_times_the_volume_costs_at_most_10_percent_accuracy(int seed)
     {
         // // The baseline has only the honest peers. The gain from four more honest peers must not be counted as damage from the attack.
         var clean = new Bandit(seed, Peers - 4);
@@ -31,7 +31,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public void Trust_costs_an_honest_network_next_to_nothing()
+    public void Trust_rules_cost_an_honest_network_at_most_5_percent_accuracy()
     {
         var trusting = new Bandit(5, Peers);
         trusting.Run(120, _ => 0);
@@ -43,7 +43,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public void Ten_identities_gain_no_more_than_one_at_ten_times_the_volume()
+    public void Ten_identities_gain_no_more_than_one_identity_at_ten_times_the_volume()
     {
         List<((double Accuracy, double Promotion) One, (double Accuracy, double Promotion) Ten)> worlds = [];
         for (var seed = 7; seed < 10; seed++)
@@ -61,7 +61,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public void A_sleeper_is_caught_soon_before_it_does_harm()
+    public void Sleeper_attacker_is_detected_before_it_reduces_accuracy()
     {
         var world = new Bandit(11, Peers / 2);
         world.Run(500, _ => 0);
@@ -85,7 +85,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public void An_honest_newcomer_earns_in()
+    public void Honest_new_peer_earns_trust_within_100_runs()
     {
         var world = new Bandit(13, Peers);
         world.Run(120, l => IsLiar(world, l, 4) ? 10 : 0);
@@ -104,7 +104,7 @@ public sealed class PoisonTests(ITestOutputHelper output)
     [ThoroughTheory]
     [InlineData(0)]
     [InlineData(4)]
-    public void A_fresh_peer_without_a_run_of_its_own_picks_as_well_as_the_network(int liars)
+    public void New_peer_without_local_runs_is_as_accurate_as_the_network(int liars)
     {
         var world = new Bandit(17, Peers);
         world.Run(120, l => IsLiar(world, l, liars) ? 10 : 0);

@@ -17,7 +17,7 @@ public sealed class RatingScopeTests
     private readonly record struct Statement(RatingScope Scope, string Session, string Request, double Value);
 
     [Property(MaxTest = 60)]
-    public bool The_latest_word_on_a_call_counts_and_else_whether_it_gave_a_result_in_whatever_order_they_come(byte[] steps, int seed)
+    public bool Latest_explicit_rating_overrides_the_automatic_rating_in_any_delivery_order(byte[] steps, int seed)
     {
         var said = Conversation(steps);
         var heard = said.Select(

@@ -21,7 +21,7 @@ public sealed class RatingsTests
     private static readonly PeerIdentity Payee = Who(2);
 
     [Fact]
-    public void A_rating_with_its_receipt_is_read_on_both_topics()
+    public void Rating_with_a_receipt_is_accepted_on_the_global_and_ratee_topics()
     {
         var rating = Ratings.Seal(Payer, Receipt(), -0.5, Time(1));
         var heard = Ratings.Read(rating.Bytes, Now, out _)!;
@@ -34,7 +34,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void What_was_not_signed_by_payer_and_payee_is_dropped()
+    public void Rating_not_signed_by_both_payer_and_payee_is_rejected()
     {
         var stranger = Who(3);
         Assert.Null(Ratings.Read(Ratings.Seal(stranger, Receipt(), 1, Time(1)).Bytes, Now, out var reason));
@@ -49,7 +49,7 @@ public sealed class RatingsTests
     }
 
     [Property]
-    public void The_order_of_ratings_and_their_repetition_do_not_matter((byte, byte, sbyte, byte, byte)[] ratings, int seed)
+    public void Rating_book_is_independent_of_order_and_duplication((byte, byte, sbyte, byte, byte)[] ratings, int seed)
     {
         var all = ratings
             .Select(r =>
@@ -66,7 +66,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void A_million_cheap_identities_gain_nothing_over_one()
+    public void Many_untrusted_identities_weigh_no_more_than_one()
     {
         Tally Of(int raters, int ratings) =>
             Book(
@@ -79,7 +79,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void Cheap_raters_do_not_push_out_trusted_ones_and_the_own_word()
+    public void Untrusted_raters_do_not_evict_trusted_or_local_ratings()
     {
         var state = ReputationState.Empty("me", 2);
         state = state.Apply(
@@ -106,7 +106,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void A_book_that_was_full_of_strangers_comes_back_whole_and_is_trimmed_by_the_next_rating()
+    public void Book_full_of_strangers_is_restored_completely_and_trimmed_by_the_next_rating()
     {
         var full = Enumerable.Range(0, 255).Select(i => ($"p{i:000}", (IEnumerable<RatingEntry>)[new RatingEntry("r", 1, 2_000_000, Now, 1)]));
         var book = RatingBook.Restored([.. full, ("me", [new RatingEntry("own", -1, 1_000_000, Now, 1)])]);
@@ -116,7 +116,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void A_trusted_rater_counts_once_by_its_weight_and_by_what_it_paid()
+    public void Trusted_rater_counts_once_scaled_by_its_weight_and_payment()
     {
         RatingEntry Rated(string id, ulong micros) => new(id, -1, micros, Now.AddDays(-89), Stamp);
         // // The payee sets the receipt's date, so that date must not affect the weight of a rating.
@@ -126,7 +126,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void Nobody_rates_itself_and_this_peer_rates_whom_it_paid()
+    public void Self_ratings_are_rejected_and_a_paid_provider_can_be_rated()
     {
         var (me, shop) = (Payer.PeerId.ToString(), Payee.PeerId.ToString());
         var state = ReputationState.Empty(me, 2);
@@ -156,7 +156,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void Receipts_of_others_are_not_held()
+    public void Invalid_receipts_and_receipts_of_other_peers_are_not_stored()
     {
         var state = ReputationState.Empty(Who(3).PeerId.ToString(), 2);
         Assert.Null(state.Decide(new ReputationCommands.Called(Payee.PeerId.ToString(), true, Paid(Receipt())), Now)!.Receipt);
@@ -178,7 +178,7 @@ public sealed class RatingsTests
     [InlineData(250_000, -89 * 86_400, false, false)]
     [InlineData(250_000, -299, false, false)]
     [InlineData(250_000, 299, false, false)]
-    public void A_receipt_is_held_when_it_is_of_what_was_paid_and_when(ulong cost, int secondsLater, bool inParts, bool held)
+    public void Receipt_is_stored_only_if_its_amount_and_time_match_the_payment(ulong cost, int secondsLater, bool inParts, bool held)
     {
         var receipt = ReceiptOf(Payee, Payer, "r", Now.AddSeconds(secondsLater));
         var called = new ReputationCommands.Called(
@@ -190,7 +190,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void A_receipt_that_expires_is_not_held()
+    public void Receipt_with_an_expiry_is_not_stored()
     {
         var content = new Contracts.Wire.ServiceReceipt
         {
@@ -215,7 +215,7 @@ public sealed class RatingsTests
     [InlineData(0, 301, Validation.Ignore)]
     [InlineData(90 * 86_400, 0, Validation.Accept)]
     [InlineData((90 * 86_400) + 1, 0, Validation.Ignore)]
-    public void What_comes_at_the_wrong_time_is_the_fault_of_nobody_who_passes_it_on(int secondsLater, int receiptAhead, Validation expected)
+    public void Stale_or_future_rating_is_ignored_without_penalizing_the_forwarder(int secondsLater, int receiptAhead, Validation expected)
     {
         var rating = Ratings.Seal(Payer, ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
         var (time, message) = (new FakeTimeProvider(Now.AddSeconds(secondsLater)), Message(Topics.Reputation, rating));
@@ -231,7 +231,7 @@ public sealed class RatingsTests
     [InlineData(ulong.MaxValue)]
     [InlineData(253_402_300_800_000)]
     [InlineData(253_402_300_799_999)]
-    public void Times_beyond_all_dates_are_an_error_and_no_crash(ulong wallMs)
+    public void Out_of_range_timestamps_are_rejected_without_throwing(ulong wallMs)
     {
         var receipt = Ratings.SealReceipt(Payee, Payer.PeerId, "r", "t", Amount.MicroUsdc(1), new HybridTime(wallMs, uint.MaxValue));
         var held = Ratings.ReadReceipt(receipt.Bytes, out _);
@@ -247,7 +247,7 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void Receipts_that_are_too_old_are_not_gossiped()
+    public void Receipts_older_than_the_maximum_age_are_not_gossiped()
     {
         var state = ReputationState.Empty(Payer.PeerId.ToString(), 2);
         state = state.Apply(state.Decide(new ReputationCommands.Called(Payee.PeerId.ToString(), true, Paid(Receipt()), new("s")), Now)!);

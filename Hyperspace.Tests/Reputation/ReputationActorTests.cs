@@ -22,7 +22,7 @@ public sealed class ReputationActorTests
     private readonly Channel<GossipCommands.Publish> _said = Channel.CreateUnbounded<GossipCommands.Publish>();
 
     [Fact]
-    public async Task What_was_learnt_of_peers_is_on_the_board_and_survives_a_restart()
+    public async Task Reputation_is_exposed_through_ITrust_and_survives_a_restart()
     {
         await using var engine = await StartAsync();
         var trust = engine.Services.GetRequiredService<ITrust>();
@@ -48,7 +48,7 @@ public sealed class ReputationActorTests
     }
 
     [Fact]
-    public async Task All_calls_of_a_burst_count_for_who_asks_next_and_without_anybody_asking()
+    public async Task Burst_of_calls_is_applied_before_the_next_query_and_also_without_a_query()
     {
         await using var engine = await StartAsync();
         var actor = engine.Get<ActorKeys.Reputation>();
@@ -64,7 +64,7 @@ public sealed class ReputationActorTests
     }
 
     [Fact]
-    public async Task Of_a_burst_of_reports_the_last_one_counts()
+    public async Task Last_report_of_a_burst_is_applied()
     {
         await using var engine = await StartAsync();
         for (var i = 0; i <= 50; i++)
@@ -82,7 +82,7 @@ public sealed class ReputationActorTests
     }
 
     [Fact]
-    public async Task A_paid_call_is_rated_on_the_mesh_at_most_once_a_minute()
+    public async Task Automatic_ratings_of_paid_calls_are_gossiped_at_most_once_a_minute()
     {
         await using var engine = await StartAsync();
         var actor = engine.Get<ActorKeys.Reputation>();
@@ -114,7 +114,7 @@ public sealed class ReputationActorTests
     }
 
     [Fact]
-    public async Task Ratings_of_others_come_in_from_the_mesh()
+    public async Task Gossiped_ratings_from_other_peers_affect_reputation()
     {
         var rater = RatingsTests.Who(3);
         await using var engine = await StartAsync();
@@ -129,7 +129,7 @@ public sealed class ReputationActorTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_bad_word_after_paid_calls_that_went_well_is_bad_here_and_elsewhere_in_any_order_and_after_a_restart(bool ofPeer)
+    public async Task Negative_rating_overrides_successful_calls_on_all_peers_and_survives_a_restart(bool ofPeer)
     {
         var shop = Shop.PeerId.ToString();
         var said = new List<byte[]>();

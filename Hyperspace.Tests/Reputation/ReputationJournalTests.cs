@@ -47,7 +47,7 @@ public class ReputationJournalTests
 
     [Theory]
     [MemberData(nameof(Manifests))]
-    public void What_was_written_stays_readable(string manifest)
+    public void Journal_record_matches_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
         Assert.Equal(manifest, ReputationJournal.Format.ManifestOf(record));
@@ -57,7 +57,7 @@ public class ReputationJournalTests
     }
 
     [Fact]
-    public void A_call_without_a_receipt_comes_back_as_it_was()
+    public void Call_without_a_receipt_round_trips()
     {
         var call = new CallRecorded("p", false, false, At, null);
         Assert.Equal(call, ReputationJournal.Format.FromBytes("reputation-call:1", ReputationJournal.Format.ToBytes(call)));

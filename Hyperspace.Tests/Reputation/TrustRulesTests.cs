@@ -11,7 +11,7 @@ public sealed class TrustRulesTests
     private static readonly string Predictions = ReplaySources.Predictions(ReplaySources.Matrix);
 
     [Fact]
-    public void Strangers_are_lent_a_little_until_there_is_somebody_to_confirm_them()
+    public void Strangers_have_provisional_weight_until_enough_peers_can_confirm_them()
     {
         var state = ReputationState.Empty("me", confirmations: 2);
         Assert.Equal(TrustRules.Provisional, Table(state).WeightOf("stranger"));
@@ -22,7 +22,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Few_lucky_agreements_do_not_count()
+    public void Agreements_below_the_minimum_evidence_earn_no_weight()
     {
         var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("lucky", TrustRules.MinEvidence - 1, 0), new Replay("steady", 60, 10));
         Assert.Equal(0, Table(state).WeightOf("lucky"));
@@ -30,7 +30,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Others_vouch_for_an_author_until_own_outcomes_say_otherwise()
+    public void Consensus_grants_trust_until_local_outcomes_contradict_it()
     {
         var state = After(ReputationState.Empty("me", 2), ReplaySources.Consensus, new Replay("a", 8, 1), new Replay("b", 1.5, 0), new Replay("c", 2, 9));
         Assert.Equal((true, true), (Table(state).WeightOf("a") > 0.9, Table(state).WeightOf("b") == TrustRules.Provisional));
@@ -40,7 +40,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Who_was_caught_needs_many_good_outcomes_and_time()
+    public void Detected_liar_needs_many_correct_predictions_and_time_to_recover()
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("liar", 2, 30));
         Assert.Equal(Start, state.Of("liar").LiedAt);
@@ -54,7 +54,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void A_long_good_record_does_not_outweigh_what_was_said_lately()
+    public void Long_good_history_does_not_outweigh_recent_disagreement()
     {
         var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("sleeper", 500, 100));
         Assert.Equal(1, Table(state).WeightOf("sleeper"));
@@ -63,7 +63,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Who_agrees_only_afterwards_counts_half_and_who_disagrees_afterwards_is_caught()
+    public void Agreement_in_hindsight_earns_half_weight_and_disagreement_marks_a_liar()
     {
         var state = After(ReputationState.Empty("me", 0), ReplaySources.Matrix, new Replay("copycat", 60, 0));
         state = After(state, ReplaySources.TaskType("docs"), new Replay("copycat", 60, 0));
@@ -85,7 +85,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void News_adds_to_what_was_predicted()
+    public void New_predictions_add_to_the_existing_tally()
     {
         var state = ReputationState.Empty("me", 0);
         for (var i = 0; i < 600; i++)
@@ -101,7 +101,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Identities_that_vouch_for_each_other_confirm_nobody_once_others_are_verified()
+    public void Colluding_identities_cannot_confirm_each_other_once_other_peers_are_verified()
     {
         var random = new Random(5);
         AuthorOpinions Of(string name, int from, double share) =>
@@ -122,7 +122,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Who_is_only_vouched_for_sets_no_standard_for_who_predicted()
+    public void Authors_trusted_by_consensus_do_not_lower_the_weight_of_authors_with_predictions()
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("a", 30, 12), new Replay("b", 30, 12));
         var before = Table(state).WeightOf("a");
@@ -131,7 +131,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Who_said_nothing_lately_has_no_recent_tally_any_more()
+    public void Recent_tally_is_cleared_for_an_author_without_recent_outcomes()
     {
         var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("a", 60, 5), new Replay("b", 60, 5));
         state = After(state, ReplaySources.Recent, new Replay("a", 1, 7), new Replay("b", 1, 7));
@@ -143,7 +143,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Calls_make_a_standing_and_fade()
+    public void Call_outcomes_determine_reputation_and_decay_over_time()
     {
         var state = ReputationState.Empty("me", 2);
         for (var i = 0; i < 20; i++)
@@ -161,7 +161,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Who_served_well_once_is_not_hidden_for_having_been_called()
+    public void Provider_with_one_successful_call_passes_the_reputation_filter()
     {
         var state = ReputationState.Empty("me", 2);
         Assert.False(Table(state).HasNegativeEvidence("p"));
@@ -172,7 +172,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void As_good_as_bad_is_not_unknown()
+    public void Provider_with_equal_successes_and_failures_is_not_treated_as_unknown()
     {
         var state = ReputationState.Empty("me", 2);
         state = state.Apply(state.Decide(new ReputationCommands.Called("p", true), Start)!);
@@ -199,11 +199,11 @@ public sealed class TrustRulesTests
     [InlineData(double.NaN, 1)]
     [InlineData(1, double.PositiveInfinity)]
     [InlineData(-1, 1)]
-    public void Counts_that_are_none_change_nothing(double agreed, double disagreed) =>
+    public void Non_finite_or_negative_counts_are_ignored(double agreed, double disagreed) =>
         Assert.Null(ReputationState.Empty("me", 2).Decide(new ReputationCommands.Replayed(Predictions, [new Replay("a", agreed, disagreed)]), Start));
 
     [Fact]
-    public void Sums_and_runs_about_the_same_outcomes_count_once_and_a_lie_in_either_counts()
+    public void Sums_and_runs_for_the_same_outcomes_count_once_and_a_lie_in_either_counts()
     {
         var task = ReplaySources.Predictions(ReplaySources.TaskType("docs"));
         var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("both", 20, 2), new Replay("sums", 20, 2), new Replay("split", 60, 5));
@@ -245,7 +245,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Copies_of_one_voice_that_nobody_bears_out_are_one_voice()
+    public void Identical_unconfirmed_opinions_count_as_one_author()
     {
         var random = new Random(3);
         AuthorOpinions Of(string name, Func<ulong, int> sign) =>
@@ -266,7 +266,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void Agreeing_in_everything_is_no_plot_when_there_is_nobody_else()
+    public void Full_agreement_is_not_treated_as_collusion_when_there_are_no_other_authors()
     {
         var truth = Enumerable.Range(0, 40).Select(i => KeyValuePair.Create((ulong)i, i % 2 == 0 ? 3 : -2)).ToList();
         Assert.All(Consensus.Of([.. Enumerable.Range(0, 4).Select(i => AuthorOpinions.Of($"p{i}", truth, 4))], new Random(1)), r =>
@@ -275,7 +275,7 @@ public sealed class TrustRulesTests
     }
 
     [Fact]
-    public void A_thousand_voices_are_compared_within_bounds()
+    public void Consensus_of_a_thousand_authors_uses_a_bounded_jury()
     {
         var random = new Random(9);
         var voices = Enumerable

@@ -30,7 +30,7 @@ public class AttackTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Honest_peers_get_99_percent_of_each_others_messages_under(string attack)
+    public void Honest_peers_receive_99_percent_of_messages_under_attack(string attack)
     {
         var report = Run(attack);
         Assert.True(report.Attackers > 0);
@@ -40,7 +40,7 @@ public class AttackTests(ITestOutputHelper output)
 
     [ThoroughTheory]
     [MemberData(nameof(Caught))]
-    public void Scores_throw_out_of_the_meshes_who_is_caught_at(string attack)
+    public void Peer_scoring_removes_attackers_from_the_meshes(string attack)
     {
         var scored = Run(attack);
         var unscored = Run(attack, Unscored.Parameters);
@@ -50,28 +50,28 @@ public class AttackTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Who_grafts_in_back_off_loses_its_score() => Assert.True(Run("graft-spam").AttackerScore < -10);
+    public void Grafting_during_backoff_lowers_the_peer_score() => Assert.True(Run("graft-spam").AttackerScore < -10);
 
     [ThoroughFact]
-    public void Where_only_the_meshes_carry_messages_delivery_under_colocation_stands_with_the_scores_and_falls_without()
+    public void Mesh_only_delivery_survives_colocation_only_with_peer_scoring()
     {
         Assert.True(Run("colocation", MeshOnly).Delivery >= 0.99);
         Assert.True(Run("colocation", MeshOnly with { Score = Unscored.Parameters.Score }).Delivery < 0.95);
     }
 
     [ThoroughFact]
-    public void Without_flood_publishing_and_lazy_pull_sybils_silence_the_network() => Assert.True(Run("sybil", MeshOnly).Delivery < 0.1);
+    public void Sybil_attack_stops_delivery_without_flood_publishing_and_lazy_pull() => Assert.True(Run("sybil", MeshOnly).Delivery < 0.1);
 
     [Fact]
-    public void Without_its_outbound_places_and_lazy_pull_a_peer_is_eclipsed() =>
+    public void Peer_is_eclipsed_without_the_outbound_quota_and_lazy_pull() =>
         Assert.True(Run("eclipse-peer", MeshOnly with { Dout = 0 }).VictimDelivery < 0.9);
 
     [Fact]
-    public void Without_flood_publishing_and_outbound_places_and_lazy_pull_a_publisher_is_silenced() =>
+    public void Publisher_is_eclipsed_without_flood_publishing_the_outbound_quota_and_lazy_pull() =>
         Assert.True(Run("eclipse-publisher", MeshOnly with { Dout = 0 }).VictimDelivery < 0.9);
 
     [Fact]
-    public void Who_asks_again_and_again_gets_a_message_three_times_and_not_more()
+    public void Repeated_iwant_requests_receive_a_message_only_three_times()
     {
         var network = new GossipSimulation(1);
         var peer = network.Join(new RouterNode(network, 0));

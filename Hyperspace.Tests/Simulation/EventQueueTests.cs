@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Simulation;
 public class EventQueueTests
 {
     [Property]
-    public bool Events_come_by_time_and_then_in_the_order_in_which_they_were_scheduled(NonNegativeInt[] times, bool far)
+    public bool Events_are_ordered_by_time_and_then_by_scheduling_order(NonNegativeInt[] times, bool far)
     {
         var queue = new EventQueue<int>();
         var scale = far ? 997 : 1;
@@ -31,7 +31,7 @@ public class EventQueueTests
     }
 
     [Fact]
-    public void Events_scheduled_by_events_are_merged_with_the_far_ones_that_come_near()
+    public void Events_scheduled_during_a_run_are_merged_in_order_with_distant_events()
     {
         var queue = new EventQueue<string>();
         queue.Schedule(20_000, "far");
@@ -52,7 +52,7 @@ public class EventQueueTests
     }
 
     [Fact]
-    public void Time_stands_at_the_limit_when_nothing_is_due_and_what_is_scheduled_then_still_comes()
+    public void Time_stops_at_the_limit_and_an_event_scheduled_in_the_past_is_still_returned()
     {
         var queue = new EventQueue<int>();
         queue.Schedule(50, 1);

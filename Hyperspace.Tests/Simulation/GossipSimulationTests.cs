@@ -11,7 +11,7 @@ public class GossipSimulationTests
     [Theory]
     [InlineData(1, true)]
     [InlineData(2, false)]
-    public void Fifty_peers_all_get_every_message(int seed, bool floodPublish)
+    public void All_fifty_peers_receive_every_message(int seed, bool floodPublish)
     {
         var parameters = new GossipSubParameters { FloodPublish = floodPublish };
         var network = Joined(seed, parameters);
@@ -20,7 +20,7 @@ public class GossipSimulationTests
     }
 
     [Fact]
-    public void Meshes_are_mutual()
+    public void Mesh_membership_is_symmetric()
     {
         var network = Joined(3);
         foreach (var a in network.Honest)
@@ -33,7 +33,7 @@ public class GossipSimulationTests
     }
 
     [Fact]
-    public void Lazy_pull_fills_in_when_the_network_loses_a_third_of_all_rpcs()
+    public void Lazy_pull_recovers_messages_when_a_third_of_all_rpcs_are_lost()
     {
         var network = Joined(4, new GossipSubParameters { FloodPublish = false });
         network.Model = network.Model with { Loss = 0.35 };
@@ -43,7 +43,7 @@ public class GossipSimulationTests
     }
 
     [Fact]
-    public void The_mesh_heals_after_a_third_of_the_peers_vanish()
+    public void Mesh_recovers_after_a_third_of_the_peers_leave()
     {
         var network = Joined(5);
         foreach (var node in network.Nodes.Take(Peers / 3).ToList())
@@ -57,7 +57,7 @@ public class GossipSimulationTests
     }
 
     [Fact]
-    public void A_peer_that_comes_back_hears_what_follows_and_nothing_that_was_on_its_way_to_it_before()
+    public void Rejoining_peer_receives_new_messages_but_not_earlier_in_flight_ones()
     {
         var network = Joined(6);
         var away = network.Nodes[7];
@@ -75,7 +75,7 @@ public class GossipSimulationTests
     }
 
     [Fact]
-    public void Two_halves_that_were_cut_apart_hear_only_themselves_and_each_other_again_once_it_heals()
+    public void Partition_isolates_the_two_halves_and_delivery_resumes_after_it_heals()
     {
         var network = Joined(7, dials: 10);
         network.Partition(static n => n.Number % 2);
@@ -89,7 +89,7 @@ public class GossipSimulationTests
     }
 
     [Fact]
-    public void Pushing_costs_about_the_mesh_degree_per_peer_not_the_connections()
+    public void Push_traffic_per_peer_scales_with_the_mesh_degree_not_the_connection_count()
     {
         var network = Joined(8, new GossipSubParameters { FloodPublish = false }, dials: 20);
         network.Run(70_000);
@@ -99,7 +99,7 @@ public class GossipSimulationTests
     }
 
     [Fact]
-    public void Hops_and_latency_are_those_of_the_first_copy()
+    public void Hops_and_latency_are_measured_for_the_first_copy()
     {
         var network = new GossipSimulation(
             1,
@@ -127,7 +127,7 @@ public class GossipSimulationTests
     }
 
     [ThoroughFact]
-    public void The_same_seed_gives_the_same_run_and_another_seed_another()
+    public void Run_is_determined_by_its_seed()
     {
         static GossipReport Run(int seed) =>
             new GossipScenario
@@ -148,7 +148,7 @@ public class GossipSimulationTests
     }
 
     [ThoroughFact]
-    public void Loss_and_churn_as_asked_for_leave_99_percent_delivered_and_without_them_all_is()
+    public void Delivery_is_99_percent_with_loss_and_churn_and_nearly_complete_without()
     {
         var quiet = new GossipScenario { Peers = 200, Messages = 40 }.Run();
         Assert.True(quiet.Delivery >= 0.999, quiet.ToRow());

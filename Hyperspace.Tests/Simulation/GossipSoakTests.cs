@@ -11,7 +11,7 @@ public class GossipSoakTests(ITestOutputHelper output)
     /// soak</c> to simulate a full day.
     /// </summary>
     [ThoroughFact]
-    public void What_routers_remember_after_three_hours_of_traffic_and_churn_is_what_they_remembered_after_one()
+    public void Router_state_stays_bounded_over_three_hours_of_traffic_and_churn()
     {
         var samples = new GossipSoak
         {

@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Simulation;
 public class NetworkModelTests
 {
     [Fact]
-    public void Latencies_between_pairs_are_log_normal_symmetric_and_repeatable()
+    public void Pair_latencies_are_log_normal_symmetric_and_deterministic()
     {
         var model = new NetworkModel { MedianLatency = 50, Spread = 0.5 };
         var latencies = new List<double>();
@@ -27,7 +27,7 @@ public class NetworkModelTests
     }
 
     [Fact]
-    public void Packets_of_a_pair_stray_around_its_median_and_the_given_share_is_lost()
+    public void Packet_delays_vary_around_the_median_and_the_configured_share_is_lost()
     {
         var model = new NetworkModel { Loss = 0.05 };
         var random = new Random(1);
@@ -38,7 +38,7 @@ public class NetworkModelTests
     }
 
     [Fact]
-    public void Ten_percent_churn_a_minute_of_a_thousand_peers_is_a_hundred_leaves_a_minute()
+    public void Ten_percent_churn_of_1000_peers_gives_100_departures_per_minute()
     {
         var churn = new ChurnModel(0.1);
         var random = new Random(1);

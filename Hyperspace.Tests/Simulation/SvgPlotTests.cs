@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Simulation;
 public class SvgPlotTests
 {
     [Fact]
-    public void A_plot_is_well_formed_and_has_a_point_for_every_figure()
+    public void Plot_is_well_formed_and_has_a_point_for_every_value()
     {
         var svg = XDocument.Parse(
             SvgPlot.Render("peers", [new PlotPanel("a < b", [new PlotSeries("x & y", [(100, 1), (1000, 20), (10_000, 30)]), new PlotSeries("z", [(100, 3)])])])
@@ -24,5 +24,5 @@ public class SvgPlotTests
     [InlineData(199, 200)]
     [InlineData(201, 400)]
     [InlineData(999, 1000)]
-    public void Scales_end_at_round_numbers(double value, double end) => Assert.Equal(end, SvgPlot.RoundUp(value), 9);
+    public void Axis_maximum_is_rounded_up_to_a_round_number(double value, double end) => Assert.Equal(end, SvgPlot.RoundUp(value), 9);
 }

@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Simulation;
 public class VirtualTimeTests
 {
     [Fact]
-    public async Task Delays_and_timers_of_ordinary_code_run_in_virtual_time()
+    public async Task Delays_and_timers_run_in_virtual_time()
     {
         var time = new VirtualTime();
         var start = time.GetUtcNow();
@@ -29,7 +29,7 @@ public class VirtualTimeTests
     }
 
     [Fact]
-    public void Running_until_a_condition_stops_at_the_event_that_made_it_true()
+    public void RunUntil_stops_at_the_event_that_satisfies_the_condition()
     {
         var time = new VirtualTime();
         var done = false;

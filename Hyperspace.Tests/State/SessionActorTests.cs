@@ -15,7 +15,7 @@ namespace Hyperspace.Tests.State;
 public class SessionActorTests
 {
     [Fact]
-    public async Task A_session_with_its_budget_trace_and_context_survives_a_restart()
+    public async Task Session_budget_trace_and_context_survive_a_restart()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         var begun = await Ask<SessionView>(engine, new SessionCommands.Begin(Id, "agent", Micro(100), "{\"goal\":1}"));
@@ -39,14 +39,14 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task An_unknown_session_is_a_refusal()
+    public async Task Unknown_session_returns_session_not_found()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         Assert.Equal(ErrorCodes.SessionNotFound, (await Ask<Refusal>(engine, new SessionCommands.Get(new SessionId("nobody/../knows %00 it")))).Code);
     }
 
     [Fact]
-    public async Task A_thousand_concurrent_reservations_never_pass_a_budget_of_a_hundred()
+    public async Task Concurrent_reservations_never_exceed_the_budget()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
@@ -70,7 +70,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task A_long_session_comes_back_from_its_snapshot()
+    public async Task Long_session_is_recovered_from_its_snapshot()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { SnapshotEvery = 10 }));
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
@@ -89,7 +89,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task The_longer_a_session_the_more_events_lie_between_its_snapshots()
+    public async Task Snapshot_interval_grows_with_the_session_length()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { SnapshotEvery = 7 }));
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
@@ -108,7 +108,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task A_free_operation_is_written_when_it_ends_or_before_a_snapshot()
+    public async Task Free_operation_is_persisted_when_it_ends_or_before_a_snapshot()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { SnapshotEvery = 6 }));
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
@@ -131,7 +131,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task After_a_crash_open_reservations_are_settled_by_what_the_payer_channel_knows()
+    public async Task Open_reservations_are_settled_from_the_payer_channel_after_a_crash()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus>();
         var asked = new ConcurrentQueue<string>();
@@ -168,7 +168,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task In_a_cluster_a_payment_by_hand_whose_process_has_ended_is_settled_by_its_channel()
+    public async Task Manual_payment_whose_cluster_process_exited_is_settled_from_its_channel()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus> { ["r"] = new("r", PaymentOutcome.Accepted, Micro(10)) };
         var asked = new ConcurrentQueue<string>();
@@ -190,7 +190,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task What_may_be_given_back_is_asked_for_until_the_channel_knows_also_after_a_restart()
+    public async Task Pending_refund_is_polled_until_it_is_resolved_even_after_a_restart()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus> { ["r"] = new("r", PaymentOutcome.Accepted, Micro(10)) { MayBeRefunded = true } };
         var asked = new ConcurrentQueue<string>();
@@ -214,7 +214,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task A_refund_that_the_channel_hears_of_is_asked_for_at_once_but_not_while_its_call_runs()
+    public async Task Refund_notification_queries_the_channel_immediately_unless_the_call_is_running()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus>
         {
@@ -244,7 +244,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task A_channel_that_claims_more_than_was_reserved_changes_nothing()
+    public async Task Channel_reporting_more_than_the_reserved_amount_changes_nothing()
     {
         var channels = new ConcurrentDictionary<string, PaymentStatus> { ["r"] = new("r", PaymentOutcome.Accepted, Micro(11)) };
         var asked = new ConcurrentQueue<string>();
@@ -264,7 +264,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task An_idle_session_leaves_memory_only_when_nothing_is_open()
+    public async Task Idle_session_is_passivated_only_when_it_has_no_open_reservation()
     {
         await using var engine = await EngineFixture.StartAsync(builder =>
             builder.WithSessions(new SessionOptions { IdleAfter = TimeSpan.FromMilliseconds(150) })
@@ -289,7 +289,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task An_ended_session_leaves_memory_at_once_unless_a_call_of_it_still_runs()
+    public async Task Ended_session_is_passivated_immediately_unless_a_call_is_in_flight()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         var (done, busy) = (new SessionId("done"), new SessionId("busy"));
@@ -306,7 +306,7 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task When_the_journal_takes_nothing_the_sender_is_told_and_the_budget_stays()
+    public async Task Journal_write_failure_is_reported_and_leaves_the_budget_unchanged()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));

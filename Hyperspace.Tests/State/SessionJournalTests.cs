@@ -63,7 +63,7 @@ public class SessionJournalTests
         "session-restored:1",
         "0a016b12420a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a0908b8171204555344433a0e544f4f4c5f4641494c4544206e6f42027b7d4a001a1e0a0f08011205666f756e641a027b7d2807120b1203722d3118b81720b817"
     )]
-    public void Each_event_has_frozen_bytes_and_comes_back_from_them(string manifest, string hex)
+    public void Each_event_round_trips_through_its_frozen_bytes(string manifest, string hex)
     {
         var record = Records[manifest];
         Assert.Equal(manifest, SessionJournal.Format.ManifestOf(record));
@@ -72,7 +72,7 @@ public class SessionJournalTests
     }
 
     [Fact]
-    public void What_belongs_to_an_idempotency_key_has_frozen_bytes_too()
+    public void Idempotency_fields_round_trip_through_their_frozen_bytes()
     {
         foreach (
             var (record, hex) in new (ISessionEvent, string)[]
@@ -114,7 +114,7 @@ public class SessionJournalTests
     }
 
     [Fact]
-    public void A_snapshot_has_frozen_bytes_and_comes_back_from_them()
+    public void Snapshot_round_trips_through_its_frozen_bytes()
     {
         const string hex =
             "0a240a03732d3112056167656e741a08086412045553444322027b7d288081dcb5b9b592ef081a1a0a01621208080a1204555344431a0161308081dc"
@@ -135,7 +135,7 @@ public class SessionJournalTests
     }
 
     [Fact]
-    public void Every_event_is_in_the_format_and_in_this_test()
+    public void Every_event_type_is_registered_in_the_format_and_covered_by_these_tests()
     {
         var events = typeof(SessionEvents).GetNestedTypes().Where(type => type.IsAssignableTo(typeof(ISessionEvent))).ToHashSet();
         Assert.Equal(events, Records.Values.Select(record => record.GetType()).ToHashSet());
@@ -144,7 +144,7 @@ public class SessionJournalTests
     }
 
     [Fact]
-    public void Fields_of_a_later_version_are_passed_over()
+    public void Unknown_fields_are_ignored_and_an_unknown_manifest_version_is_rejected()
     {
         var bytes = SessionJournal.Format.ToBytes(Records["session-ended:1"]).Concat(Convert.FromHexString("fa0103787978")).ToArray();
         Assert.Equal(Records["session-ended:1"], SessionJournal.Format.FromBytes("session-ended:1", bytes));

@@ -22,7 +22,7 @@ public class SessionKeyTests
         .ToArbitrary();
 
     [Property(MaxTest = 500)]
-    public Property A_key_has_one_operation_at_a_time_and_its_answer_once_it_ran() => Prop.ForAll(Steps, steps =>
+    public Property Key_allows_one_operation_at_a_time_and_returns_its_result_after_it_runs() => Prop.ForAll(Steps, steps =>
         {
             var session = Begun(1000);
             var known = new Dictionary<string, Known>();
@@ -65,7 +65,7 @@ public class SessionKeyTests
         });
 
     [Fact]
-    public void Large_answers_are_not_kept_and_the_oldest_give_way_but_no_key_is_forgotten()
+    public void Oversized_and_oldest_results_are_dropped_but_every_key_is_retained()
     {
         var session = Begun(0, new GuardPolicy { MaxOperationsPerSecond = int.MaxValue });
         var text = new string('x', 100 * 1024);
@@ -101,7 +101,7 @@ public class SessionKeyTests
     }
 
     [Fact]
-    public void A_restored_answer_takes_the_place_of_the_step_that_said_it_was_lost()
+    public void Restored_result_replaces_the_trace_step_that_reported_it_lost()
     {
         var session = Begun(100);
         session.Do(new SessionCommands.Reserve(Id, "r", Micro(7), "a", "channel", "hash") { IdempotencyKey = "k" });

@@ -14,7 +14,7 @@ namespace Hyperspace.Tests.State;
 public class SessionStateTests
 {
     [Property(Arbitrary = [typeof(Commands)], MaxTest = 500)]
-    public void Whatever_is_asked_in_whatever_order_spent_and_reserved_stay_within_the_budget(Step[] steps)
+    public void Spent_and_reserved_amounts_stay_within_the_budget_for_any_command_sequence(Step[] steps)
     {
         var model = new Model(100);
         var session = new Session();
@@ -37,7 +37,7 @@ public class SessionStateTests
     }
 
     [Property(Arbitrary = [typeof(Commands)], MaxTest = 200)]
-    public void Replaying_the_journal_or_its_snapshot_gives_the_same_state(Step[] steps)
+    public void Replaying_the_journal_or_loading_a_snapshot_gives_the_same_state(Step[] steps)
     {
         var session = new Session();
         foreach (var step in steps)
@@ -61,7 +61,7 @@ public class SessionStateTests
     }
 
     [Property(Arbitrary = [typeof(Commands)], MaxTest = 300)]
-    public void A_command_that_was_carried_out_does_nothing_when_it_comes_again(Step[] steps)
+    public void Repeating_an_executed_command_is_a_no_op(Step[] steps)
     {
         var session = new Session();
         foreach (var step in steps)
@@ -76,7 +76,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void Before_it_begins_a_session_is_not_found()
+    public void Session_is_not_found_before_it_begins()
     {
         foreach (
             var command in new ISessionMessage[]
@@ -95,7 +95,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void Beginning_again_needs_the_same_terms()
+    public void Repeated_begin_with_different_terms_is_a_conflict()
     {
         var session = Begun(100);
         Assert.Equal(default, session.Do(new SessionCommands.Begin(Id, "agent", Micro(100), "{}")));
@@ -105,7 +105,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void An_ended_session_reserves_nothing_but_settles_what_is_open()
+    public void Ended_session_rejects_new_reservations_but_settles_open_ones()
     {
         var session = Begun(100);
         session.Do(Reserve("r", 60));
@@ -120,7 +120,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void A_cost_over_the_reservation_is_refused_and_nothing_changes()
+    public void Cost_above_the_reservation_is_rejected_and_changes_nothing()
     {
         var session = Begun(100);
         session.Do(Reserve("r", 10));
@@ -131,7 +131,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void A_cost_that_comes_back_later_is_budget_again_once()
+    public void Late_refund_is_returned_to_the_budget_exactly_once()
     {
         var session = Begun(100);
         foreach (var (reservation, channel) in new[] { ("a", "c"), ("b", "c"), ("free", null) })
@@ -174,7 +174,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void Amounts_of_another_currency_or_over_the_largest_one_are_refused()
+    public void Amount_in_another_currency_or_above_the_maximum_is_rejected()
     {
         var session = Begun(100);
         Assert.Equal(ErrorCodes.InvalidAmount, session.Do(new SessionCommands.Reserve(Id, "r", new Amount(1, Currency.Parse("EUR")), "a", null)).Refusal?.Code);
@@ -186,7 +186,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void Free_operations_are_reserved_and_traced_too()
+    public void Free_operation_is_reserved_and_traced()
     {
         var session = Begun(0);
         Assert.Null(session.Do(Reserve("r", 0)).Refusal);
@@ -195,7 +195,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void What_is_free_fits_a_session_in_any_currency()
+    public void Free_operation_is_allowed_in_a_session_of_any_currency()
     {
         var (session, free) = (new Session(), Micro(0));
         session.Do(new SessionCommands.Begin(Id, null, new Amount(5, Currency.Parse("EURC")), null));
@@ -206,7 +206,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void Long_texts_of_the_trace_are_cut_at_whole_characters_and_say_so()
+    public void Long_trace_text_is_truncated_at_a_character_boundary_with_a_notice()
     {
         var session = Begun(100);
         session.Do(Reserve("r", 0));
@@ -220,7 +220,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void Steps_their_text_open_reservations_and_contexts_are_bounded()
+    public void Steps_trace_text_open_reservations_and_contexts_are_bounded()
     {
         Assert.Equal(ErrorCodes.TooLarge, new Session().Do(new SessionCommands.Begin(Id, null, Micro(1), new string('x', 65_537))).Refusal?.Code);
         var session = Begun(100, new GuardPolicy { MaxOperationsPerSecond = int.MaxValue });
@@ -251,7 +251,7 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void A_check_tells_what_a_reservation_would_and_changes_nothing()
+    public void Check_predicts_the_outcome_of_a_reservation_without_changing_state()
     {
         var session = Begun(100, new GuardPolicy { Deny = ["rm*"] });
         session.Do(Reserve("r", 60));

@@ -56,7 +56,7 @@ public sealed class KilledTaskTests : IAsyncLifetime
 
     [ThoroughTheory]
     [MemberData(nameof(Deaths))]
-    public async Task The_tree_ends_and_nothing_finished_is_done_or_paid_again(string victim, string during)
+    public async Task Task_tree_completes_after_a_crash_without_repeating_or_repaying_finished_steps(string victim, string during)
     {
         var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -38,7 +38,7 @@ public sealed class ModelPlannerTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_plan_that_could_not_work_is_told_to_the_model_and_the_next_one_runs()
+    public async Task Invalid_plan_is_reported_to_the_model_and_the_corrected_plan_runs()
     {
         await using var agent = await TaskAgent.ServeAsync(_peer.Api, await File.ReadAllTextAsync(_peer.TokenFile), "shout", (_, task) =>
             Task.FromResult<JsonNode?>(task["task"]!.GetValue<string>() + "!")
@@ -56,7 +56,7 @@ public sealed class ModelPlannerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_model_that_plans_nothing_that_works_is_an_answer_that_says_what_to_do()
+    public async Task Model_that_returns_no_valid_plan_fails_with_a_remedy()
     {
         _model.Says = _ => "I would rather not.";
         var refused = await Assert.ThrowsAsync<CommandException>(() => _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" }));

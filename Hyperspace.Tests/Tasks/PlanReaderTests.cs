@@ -25,7 +25,7 @@ public class PlanReaderTests
     [InlineData("""{"steps":[{"id":"a","tool":"x","input":{"$from":1}}]}""", "expected a path to a step's output")]
     [InlineData("""{"steps":[{"id":"input","tool":"x"}]}""", "and must not be \"input\"")]
     [InlineData("""{"steps":[{"id":"a","id":"b","tool":"x"}]}""", "uplicate")]
-    public void A_plan_that_cannot_work_is_refused(string json, string because)
+    public void Invalid_plan_is_rejected_with_the_reason(string json, string because)
     {
         var (plan, refusal) = PlanReader.Read(json, Currency.Usdc);
         Assert.Null(plan);
@@ -34,7 +34,7 @@ public class PlanReaderTests
     }
 
     [Fact]
-    public void Plans_in_plans_end_at_a_depth()
+    public void Plan_nested_beyond_the_maximum_depth_is_rejected()
     {
         var plan = """{"steps":[{"id":"a","tool":"x"}]}""";
         for (var level = 1; level < 4; level++)
@@ -47,7 +47,7 @@ public class PlanReaderTests
     }
 
     [Fact]
-    public void What_an_input_takes_from_a_step_comes_after_it()
+    public void Step_that_references_an_output_depends_on_the_step_that_produces_it()
     {
         var (plan, _) = PlanReader.Read(
             """{"steps":[{"id":"a","tool":"x"},{"id":"b","tool":"x","input":{"q":[{"$from":"a.output.title"},{"$from":"input"}]}}]}""",
@@ -63,14 +63,14 @@ public class PlanReaderTests
     [InlineData("a.output.title", "\"T\"")]
     [InlineData("a.output.list.1", "2")]
     [InlineData("input", "\"asked\"")]
-    public void A_reference_stands_for_what_a_step_gave(string path, string expected)
+    public void Reference_resolves_to_the_step_output(string path, string expected)
     {
         var (json, _) = StepInput.Resolve($$"""{"$from":"{{path}}"}""", id => id == "input" ? "\"asked\"" : """{"title":"T","list":[1,2]}""");
         Assert.Equal(expected, json);
     }
 
     [Fact]
-    public void A_reference_that_leads_nowhere_says_where_it_ends()
+    public void Unresolvable_reference_reports_the_missing_member()
     {
         var (json, refusal) = StepInput.Resolve("""{"$from":"a.titel"}""", _ => """{"title":"T"}""");
         Assert.Null(json);

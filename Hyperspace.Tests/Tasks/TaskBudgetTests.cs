@@ -19,7 +19,7 @@ public class TaskBudgetTests
     private static readonly GuardPolicy Policy = new();
 
     [Fact]
-    public void A_tree_of_tasks_never_costs_more_than_its_root_may()
+    public void Task_tree_never_exceeds_its_root_budget()
     {
         for (var seed = 0; seed < Thorough.Of(10_000, 500); seed++)
         {

@@ -25,7 +25,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_agent_that_asks_for_its_own_task_again_is_refused_before_anything_is_paid()
+    public async Task Agent_that_requests_its_own_task_again_is_rejected_before_any_payment()
     {
         await ServeAsync(1, "dig", async (agent, task) =>
         {
@@ -43,7 +43,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Parts_that_run_at_once_never_spend_more_than_the_whole_may()
+    public async Task Concurrent_steps_never_exceed_the_task_budget()
     {
         await ServeAsync(1, "cost", (_, _) => Say("done"), price: 0.04, atOnce: 8);
         var session = await BeginAsync(0.1);
@@ -67,7 +67,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_worker_that_fails_or_gives_garbage_is_followed_by_another_and_only_work_is_paid()
+    public async Task Failed_worker_is_replaced_by_another_and_only_successful_work_is_paid()
     {
         await ServeAsync(1, "title", (_, _) => throw new InvalidDataException("I can't."), price: 0.01);
         await ServeAsync(2, "title", (_, _) => Task.FromResult<JsonNode?>(new JsonObject { ["title"] = "T" }), price: 0.01);
@@ -91,7 +91,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Calling_a_task_off_reaches_whoever_works_on_a_part_of_a_part()
+    public async Task Cancellation_reaches_the_worker_of_a_nested_subtask()
     {
         var agent = await ServeAsync(1, "slow", (_, _) => Task.FromResult<JsonNode?>(null));
         var inner = new { steps = new[] { new { id = "deep", taskType = "slow" } } };
@@ -111,7 +111,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_lost_connection_calls_nothing_off()
+    public async Task Lost_worker_connection_does_not_cancel_the_task()
     {
         var first = await ServeAsync(1, "slow", (_, _) => Task.FromResult<JsonNode?>(null));
         var running = RunAsync(new { task = "x", taskType = "slow" });
@@ -124,7 +124,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_task_goes_on_where_it_was_when_its_peer_starts_again()
+    public async Task Task_resumes_after_its_peer_restarts()
     {
         var done = 0;
         await ServeAsync(1, "first", (_, _) => Say($"run {Interlocked.Increment(ref done)}"), price: 0.01);
@@ -166,7 +166,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_result_is_kept_for_whoever_was_away()
+    public async Task Task_result_is_stored_for_later_retrieval()
     {
         await ServeAsync(1, "quick", (_, _) => Say("kept"));
         var begun = await RunAsync(
@@ -185,7 +185,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_part_that_fails_ends_the_whole_and_says_why()
+    public async Task Failed_step_fails_the_task_and_reports_the_reason()
     {
         await ServeAsync(1, "broken", (_, _) => throw new InvalidDataException("The shelf is empty."));
         var steps = new object[]
@@ -206,7 +206,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_worker_that_names_no_price_does_not_make_the_work_of_others_free()
+    public async Task Worker_without_a_price_cannot_make_a_priced_task_type_free()
     {
         await ServeAsync(1, "priced", (_, _) => Say("done"), price: 0.01);
         var other = await ServeAsync(1, "unpriced", (_, _) => Say("done"));
@@ -215,7 +215,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_same_task_asked_for_twice_is_done_once()
+    public async Task Task_requested_twice_with_the_same_idempotency_key_runs_once()
     {
         var agent = await ServeAsync(1, "once", (_, _) => Say("done"), price: 0.01);
         var session = await BeginAsync(1);
@@ -232,7 +232,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task Nobody_who_does_it_is_an_answer_that_says_what_to_do()
+    public async Task Task_without_a_worker_fails_with_a_remedy()
     {
         var task = await RunAsync(new { task = "x", taskType = Never.Replace(' ', '-') });
         Assert.Equal("failed", Text(task, "status"));
@@ -240,7 +240,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_waits_hears_how_it_goes()
+    public async Task Waiting_caller_receives_progress_notifications()
     {
         var watcher = await ServeAsync(0, "watching", (_, _) => Say(""));
         await ServeAsync(1, "long", async (agent, task) =>
@@ -256,7 +256,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_agent_of_the_same_peer_spends_from_the_budget_of_the_task()
+    public async Task Local_agent_spends_from_the_budget_of_its_task()
     {
         await ServeAsync(1, "leaf", (_, _) => Say("leaf"), price: 0.04, atOnce: 4);
         await ServeAsync(
@@ -295,7 +295,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_task_whose_time_is_over_before_it_began_leaves_nothing_set_aside()
+    public async Task Task_that_times_out_before_it_starts_releases_its_reservation()
     {
         var session = await BeginAsync(1);
         await RunAsync(
@@ -314,7 +314,7 @@ public sealed class TaskFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_long_answer_in_any_script_is_taken()
+    public async Task Long_non_ascii_output_is_accepted()
     {
         var text = string.Concat(Enumerable.Repeat("дирижабль ", 15_000));
         await ServeAsync(1, "long-text", (_, _) => Say(text));

@@ -15,7 +15,7 @@ public sealed class TaskLoopTests : IAsyncLifetime
     public async Task DisposeAsync() => await _network.DisposeAsync();
 
     [Fact]
-    public async Task A_task_is_done_by_an_agent_at_another_peer_and_paid_out_of_the_session()
+    public async Task Task_is_executed_by_a_remote_agent_and_paid_from_the_session()
     {
         await using var agent = await ServeAsync(1, "shout", (_, task) => Say(task["task"]!.GetValue<string>().ToUpperInvariant()), price: 0.01);
         var session = await BeginAsync(1);
@@ -38,7 +38,7 @@ public sealed class TaskLoopTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_steps_of_a_plan_hand_on_what_they_gave()
+    public async Task Step_output_is_passed_to_the_next_step()
     {
         await using var finder = await ServeAsync(1, "find", (_, _) => Task.FromResult<JsonNode?>(new JsonObject { ["numbers"] = new JsonArray(1, 2, 3) }));
         await using var adder = await ServeAsync(0, "add", (_, task) =>
@@ -65,7 +65,7 @@ public sealed class TaskLoopTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_step_that_is_a_plan_of_its_own_names_the_task_that_it_is()
+    public async Task Nested_plan_step_exposes_the_id_of_its_subtask()
     {
         await using var agent = await ServeAsync(1, "shout", (_, _) => Say("DONE"));
         var inner = new { steps = new[] { new { id = "inner", taskType = "shout" } } };

@@ -15,14 +15,14 @@ public class LogLinesTests
     private static readonly FakeTimeProvider Time = new(new DateTimeOffset(2026, 2, 3, 4, 5, 6, 789, TimeSpan.Zero));
 
     [Fact]
-    public void A_line_has_its_time_level_area_and_sentence() =>
+    public void Line_has_a_timestamp_level_area_and_message() =>
         Assert.Equal(
             "2026-02-03T04:05:06.789Z info  network  abc connected" + Environment.NewLine,
             Write("Hyperspace.Libp2p.Switch", LogLevel.Information, "abc connected")
         );
 
     [Fact]
-    public void What_others_say_begins_no_line()
+    public void Untrusted_text_cannot_inject_line_breaks_or_escape_sequences()
     {
         var line = Write("Hyperspace.Actors.Tools.ToolsActor", LogLevel.Warning, "it said: a\r\n2026-02-03T04:05:06.789Z info  payments b\u2028c\u001b[2J");
         Assert.Single(line.Trim().Split('\n', '\u2028'));
@@ -30,7 +30,7 @@ public class LogLinesTests
     }
 
     [Fact]
-    public void Only_a_defect_brings_its_stack()
+    public void Stack_trace_is_written_for_errors_but_not_for_warnings()
     {
         var failure = Thrown();
         Assert.Equal(
@@ -43,7 +43,7 @@ public class LogLinesTests
     }
 
     [Fact]
-    public void As_json_a_line_is_an_object_with_what_the_sentence_is_made_of()
+    public void Json_line_is_an_object_that_includes_the_template_properties()
     {
         KeyValuePair<string, object?>[] state =
         [
@@ -65,7 +65,7 @@ public class LogLinesTests
     }
 
     [Fact]
-    public void Every_part_of_the_peer_has_a_documented_area()
+    public void Every_component_has_a_documented_log_area()
     {
         var areas = typeof(PeerOptions)
             .Assembly.GetTypes()
@@ -99,7 +99,7 @@ public class LogLinesTests
     }
 
     [Fact]
-    public void A_flood_of_lines_is_counted_and_told_with_the_next_one()
+    public void Suppressed_messages_are_counted_and_reported_with_the_next_line()
     {
         var time = new FakeTimeProvider();
         var pace = new LogPace(time, burst: 2, TimeSpan.FromSeconds(10));
@@ -116,7 +116,7 @@ public class LogLinesTests
     }
 
     [Fact]
-    public void A_dial_that_keeps_failing_is_told_more_and_more_seldom_until_its_reason_changes()
+    public void Repeated_dial_failure_is_logged_less_often_until_its_reason_changes()
     {
         var (address, failed, told) = (Multiaddr.Parse("/ip4/127.0.0.1/tcp/1"), FailedDials.None, new List<int>());
         for (var times = 1; times <= 20; times++)

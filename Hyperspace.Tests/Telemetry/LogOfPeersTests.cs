@@ -13,7 +13,7 @@ public sealed class LogOfPeersTests : IAsyncLifetime
     private readonly List<ChildPeer> _peers = [];
 
     [ThoroughFact]
-    public async Task The_log_tells_who_came_what_was_sold_and_who_went_and_no_secret()
+    public async Task Log_records_connections_sales_and_disconnections_without_secrets()
     {
         await using var tool = await CountingTool.StartAsync();
         var seller = await StartAsync("seller", null);
@@ -76,7 +76,7 @@ public sealed class LogOfPeersTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_open_web_socket_keeps_no_peer_from_stopping_and_the_token_in_its_address_is_not_logged_at_any_level()
+    public async Task Open_web_socket_does_not_block_shutdown_and_its_url_token_is_never_logged()
     {
         var peer = await StartAsync("watched", null, "--log", "trace");
         using var socket = new ClientWebSocket();

@@ -65,7 +65,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
     public void Dispose() => _listener.Dispose();
 
     [Fact]
-    public async Task Metrics_need_the_token_and_tell_what_was_earned_and_spent()
+    public async Task Metrics_require_the_token_and_report_income_and_spending()
     {
         using var stranger = new HttpClient { BaseAddress = buyer.Api };
         using var refused = await stranger.GetAsync(new Uri("metrics", UriKind.Relative));
@@ -84,7 +84,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
     }
 
     [Fact]
-    public async Task The_table_of_the_docs_is_what_is_measured()
+    public async Task Documented_metrics_table_matches_the_instruments()
     {
         await Eventually.TrueAsync(() => _attributes.ContainsKey("hyperspace.dht.lookup.duration"));
         var documented = Rows().Matches(await File.ReadAllTextAsync(Path.Combine(Root(), "docs", "telemetry.md"))).ToDictionary(m => m.Groups["name"].Value);
@@ -104,7 +104,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
     }
 
     [Fact]
-    public async Task The_dashboard_asks_for_metrics_and_labels_that_there_are()
+    public async Task Dashboard_queries_only_existing_metrics_and_labels()
     {
         var dashboard = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Root(), "packaging", "grafana", "hyperspace.json")))!;
         var queries = dashboard["panels"]!.AsArray().SelectMany(p => p!["targets"]!.AsArray()).Select(t => t!["expr"]!.GetValue<string>()).ToList();

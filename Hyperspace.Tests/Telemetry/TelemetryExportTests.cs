@@ -24,7 +24,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task The_sampler_of_the_environment_decides_what_is_recorded_unless_the_caller_has()
+    public async Task Configured_sampler_applies_unless_the_caller_made_a_sampling_decision()
     {
         await using (var peer = await StartAsync(new() { ["OTEL_TRACES_SAMPLER"] = "parentbased_traceidratio", ["OTEL_TRACES_SAMPLER_ARG"] = "0" }))
         {
@@ -39,7 +39,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     [ThoroughTheory]
     [InlineData("", TraceRate.Burst)]
     [InlineData("parentbased_always_on", Flood)]
-    public async Task Of_a_flood_a_burst_is_recorded_unless_all_is_wanted_and_an_agents_own_trace_always(string sampler, int recorded)
+    public async Task Traces_are_rate_limited_by_default_but_a_trace_sampled_by_the_agent_is_always_recorded(string sampler, int recorded)
     {
         var clock = Stopwatch.StartNew();
         await using (var peer = await StartAsync(new() { ["OTEL_TRACES_SAMPLER"] = sampler }))
@@ -58,7 +58,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_signal_goes_to_its_own_collector_with_its_own_key()
+    public async Task Signal_uses_its_own_endpoint_and_headers()
     {
         await using var traces = await OtlpCollector.StartAsync();
         var environment = new Dictionary<string, string>
@@ -82,7 +82,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     [ThoroughTheory]
     [InlineData("http/protobuf", "404")]
     [InlineData("grpc", "_PROTOCOL")]
-    public async Task A_collector_that_takes_nothing_is_named_in_the_log(string protocol, string words)
+    public async Task Export_failure_is_logged_with_the_collector_address(string protocol, string words)
     {
         var environment = new Dictionary<string, string>
         {

@@ -18,11 +18,11 @@ public class TelemetrySettingsTests
     [InlineData("OTEL_EXPORTER_OTLP_ENDPOINT=http://x OTEL_SDK_DISABLED=true", false, false, false)]
     [InlineData("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=http://x", true, false, false)]
     [InlineData("OTEL_METRICS_EXPORTER=otlp", false, true, false)]
-    public void The_standard_variables_say_what_is_exported(string environment, bool traces, bool metrics, bool logs) =>
+    public void Standard_environment_variables_select_the_exported_signals(string environment, bool traces, bool metrics, bool logs) =>
         Assert.Equal((traces, metrics, logs), Leaving(Read(environment)));
 
     [Fact]
-    public void An_exporter_that_there_is_not_is_passed_over_and_told()
+    public void Unsupported_exporter_is_ignored_with_a_warning()
     {
         var ignored = new List<string>();
         Assert.Equal((false, true, false), Leaving(Read("OTEL_TRACES_EXPORTER=zipkin OTEL_METRICS_EXPORTER=console,otlp", ignored.Add)));
@@ -34,14 +34,14 @@ public class TelemetrySettingsTests
     [InlineData("OTEL_TRACES_EXPORTER=otlp *PROTOCOL=HTTP/PROTOBUF", "http://localhost:4318/v1/traces")]
     [InlineData("*ENDPOINT=https://x/otlp/?k=1 *TRACES_PROTOCOL=http/protobuf", "https://x/otlp/v1/traces?k=1")]
     [InlineData("*ENDPOINT=http://x *TRACES_ENDPOINT=http://y/spans *PROTOCOL=http/protobuf", "http://y/spans")]
-    public void A_signals_own_variables_go_first(string environment, string endpoint) => Assert.Equal(new Uri(endpoint), Read(environment).Traces!.Endpoint);
+    public void Signal_specific_variables_take_precedence(string environment, string endpoint) => Assert.Equal(new Uri(endpoint), Read(environment).Traces!.Endpoint);
 
     [Theory]
     [InlineData("*ENDPOINT=secret:4317", "ENDPOINT is not a valid URL", false)]
     [InlineData("*ENDPOINT=http://x *HEADERS=a=b,secret", "Ignoring invalid entry 2 of OTEL_EXPORTER_OTLP_HEADERS", true)]
     [InlineData("*ENDPOINT=http://x *TIMEOUT=10s", "expected a number of milliseconds", true)]
     [InlineData("*ENDPOINT=http://x *PROTOCOL=http/json", "Using http/protobuf", true)]
-    public void What_cannot_be_meant_is_told_without_secrets(string environment, string words, bool leaves)
+    public void Invalid_setting_is_reported_without_revealing_secrets(string environment, string words, bool leaves)
     {
         var told = new HashSet<string>();
         Assert.Equal(leaves, Read(environment, sentence => told.Add(sentence)).Any);
@@ -50,7 +50,7 @@ public class TelemetrySettingsTests
     }
 
     [Fact]
-    public void Neither_strangers_nor_requests_to_other_servers_use_up_the_room_of_agents()
+    public void Strangers_and_outgoing_requests_do_not_consume_the_trace_quota_of_agents()
     {
         var sampler = new RateLimitingSampler(new TraceRate(new FakeTimeProvider()));
         Assert.Equal(2 * TraceRate.Burst, Recorded(ActivityKind.Server, TraceContext.OfStranger));
@@ -64,7 +64,7 @@ public class TelemetrySettingsTests
     }
 
     [Fact]
-    public void Room_for_traces_comes_back_with_time_and_never_beyond_a_burst()
+    public void Trace_quota_refills_over_time_up_to_the_burst_size()
     {
         var time = new FakeTimeProvider();
         var rate = new TraceRate(time);
@@ -77,7 +77,7 @@ public class TelemetrySettingsTests
     }
 
     [Fact]
-    public void Callers_do_not_decide_how_much_is_recorded()
+    public void Remote_callers_cannot_exceed_the_per_peer_trace_limit()
     {
         const string Sampled = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
         var (time, flooder, other) = (new FakeTimeProvider(), KeyPair.Generate().PeerId, KeyPair.Generate().PeerId);

@@ -50,7 +50,7 @@ public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixtur
     }
 
     [Fact]
-    public async Task By_the_header_of_a_request()
+    public async Task Trace_is_propagated_from_the_request_header()
     {
         var session = (await caller.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
             "id"
@@ -66,7 +66,7 @@ public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixtur
     }
 
     [Fact]
-    public async Task By_the_metadata_of_an_mcp_message()
+    public async Task Trace_is_propagated_from_mcp_message_metadata()
     {
         var call = Call(
             "tools/call",
@@ -82,7 +82,7 @@ public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixtur
     }
 
     [Fact]
-    public async Task By_the_metadata_of_a_call_over_a_websocket()
+    public async Task Trace_is_propagated_from_web_socket_call_metadata()
     {
         var session = (await caller.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["result"]![
             "id"
@@ -106,7 +106,7 @@ public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixtur
     }
 
     [Fact]
-    public async Task Through_the_steps_of_a_task_and_of_its_parts()
+    public async Task Trace_is_propagated_through_task_steps_and_subtasks()
     {
         var step = new JsonObject { ["id"] = "look", ["tool"] = _tool };
         var plan = new JsonObject { ["steps"] = new JsonArray(step) };
@@ -116,7 +116,7 @@ public sealed class TraceHandedOnTests(PeerProcessFixture caller) : IClassFixtur
     }
 
     [Fact]
-    public async Task To_the_agent_that_does_a_task()
+    public async Task Trace_is_propagated_to_the_agent_that_executes_a_task()
     {
         var given = new TaskCompletionSource<string>();
         await using var agent = await TaskAgent.ServeAsync(_provider.Api, _provider.Token, "look", (_, task) =>

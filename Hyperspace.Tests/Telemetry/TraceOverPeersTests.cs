@@ -51,7 +51,7 @@ public sealed class TraceOverPeersTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_call_is_one_trace_from_the_agent_to_the_last_provider()
+    public async Task Call_produces_one_trace_from_the_agent_to_the_last_provider()
     {
         var (third, second, first) = (_peers[0], _peers[1], _peers[2]);
         _ = await RegisterAsync(third, "end");
@@ -104,7 +104,7 @@ public sealed class TraceOverPeersTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task The_steps_of_a_task_are_spans_of_its_trace()
+    public async Task Task_steps_are_spans_in_the_trace_of_the_task()
     {
         var (provider, asker) = (_peers[1], _peers[2]);
         _ = await RegisterAsync(provider, "end");

@@ -33,7 +33,7 @@ public sealed class AgentRunnerTests : IDisposable
     [InlineData("""{"result":{}}""", "BRIDGE_FAILED: The agent's response contains neither a message nor a task.")]
     [InlineData("<html>", "BRIDGE_FAILED: The agent's response is not valid JSON.")]
     [InlineData("""["\ud800"]""", "BRIDGE_FAILED: The agent's response is not a JSON object.")]
-    public async Task An_answer_is_read_without_what_it_need_not_have(string answer, string expected)
+    public async Task Minimal_or_malformed_response_is_mapped_to_content_or_an_error(string answer, string expected)
     {
         await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => Results.Content(answer, "application/json")));
         var run = await CallAsync(site, """{"message":"go"}""");
@@ -41,7 +41,7 @@ public sealed class AgentRunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task Credentials_go_to_the_agent_and_come_back_with_no_answer()
+    public async Task Credentials_are_sent_to_the_agent_and_redacted_from_its_response()
     {
         await using var site = await LoopbackSite.StartAsync(app =>
             app.MapPost("/", (HttpRequest request) =>
@@ -57,7 +57,7 @@ public sealed class AgentRunnerTests : IDisposable
 
     /// <summary>Covers a problem that users reported: the card declares A2A 1.0, but the agent implements 0.3.</summary>
     [Fact]
-    public async Task An_agent_whose_card_is_wrong_about_its_version_is_called_in_the_other_one()
+    public async Task Agent_whose_card_declares_the_wrong_version_is_called_with_the_other_version()
     {
         List<string?> methods = [];
         await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", (JsonElement call) =>
@@ -72,7 +72,7 @@ public sealed class AgentRunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_cancelled_call_cancels_its_task()
+    public async Task Canceling_the_call_cancels_the_agent_task()
     {
         using var caller = new CancellationTokenSource();
         List<string> calls = [];
@@ -91,14 +91,14 @@ public sealed class AgentRunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_short_conversation_id_of_the_callers_own_is_refused()
+    public async Task Short_caller_supplied_context_id_is_rejected()
     {
         await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => "{}"));
         Assert.StartsWith(ErrorCodes.InvalidParams, (await CallAsync(site, """{"message":"go","contextId":"chat"}""")).Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_card_is_found_at_the_agents_address_and_gets_credentials_only_when_it_asks_for_them()
+    public async Task Card_is_fetched_from_the_agent_url_with_credentials_only_after_a_401()
     {
         List<string> seen = [];
         await using var site = await LoopbackSite.StartAsync(app =>

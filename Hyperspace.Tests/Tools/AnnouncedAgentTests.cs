@@ -37,7 +37,7 @@ public class AnnouncedAgentTests
     [InlineData("""{"name":"a","supportedInterfaces":[{"url":"a:1","protocolBinding":"GRPC"}]}""", null)]
     [InlineData("""{"name":"a","url":"file:///etc/hostname"}""", null)]
     [InlineData("""{"name":"a","skills":["one",2,{"id":"three"}],"supportedInterfaces":{}}""", null)]
-    public void The_first_interface_that_can_be_spoken_is_read_of_cards_of_both_versions(string card, string? expected)
+    public void First_supported_interface_is_selected_from_cards_of_both_versions(string card, string? expected)
     {
         var (profile, refusal) = AgentProfile.Read(card);
         Assert.Null(refusal);
@@ -53,7 +53,7 @@ public class AnnouncedAgentTests
     [InlineData("""{"name":" "}""")]
     [InlineData("""{"name":"a","name":"b"}""")]
     [InlineData("""{"name":"\ud800"}""")]
-    public void What_is_no_card_is_refused_with_what_is_wanted(string card)
+    public void Invalid_agent_card_is_rejected(string card)
     {
         var refusal = ToolRegistryState.Empty.Decide(Read(card)).Refusal;
         Assert.Equal(ErrorCodes.InvalidParams, refusal?.Code);
@@ -61,7 +61,7 @@ public class AnnouncedAgentTests
     }
 
     [Fact]
-    public void An_agent_is_a_tool_with_its_cards_name_skills_and_bytes()
+    public void Agent_is_registered_as_a_tool_with_the_name_skills_and_json_of_its_card()
     {
         var tool = Announce(ToolRegistryState.Empty, Card).Tools["Weather-Agent"];
         Assert.Equal(Card, tool.Definition.Card?.Json);
@@ -71,7 +71,7 @@ public class AnnouncedAgentTests
     }
 
     [Fact]
-    public void An_agent_that_is_announced_again_is_replaced_and_another_one_of_its_name_gets_a_number()
+    public void Reannounced_agent_is_replaced_and_another_agent_with_the_same_name_gets_a_suffix()
     {
         var state = Announce(ToolRegistryState.Empty, """{"name":"researcher"}""");
         Assert.StartsWith(
@@ -92,7 +92,7 @@ public class AnnouncedAgentTests
     }
 
     [Fact]
-    public void Headers_that_can_not_be_sent_are_refused_by_their_names_only()
+    public void Invalid_header_is_rejected_without_revealing_its_value()
     {
         var refusal = ToolRegistryState.Empty.Decide(Read(Card, new Dictionary<string, string> { ["X Key"] = "secret" })).Refusal;
         Assert.StartsWith("Invalid header 'X Key'", refusal?.Message, StringComparison.Ordinal);
@@ -100,7 +100,7 @@ public class AnnouncedAgentTests
     }
 
     [Fact]
-    public void The_journal_keeps_the_card_and_its_bytes_are_frozen()
+    public void Card_round_trips_through_its_frozen_journal_bytes()
     {
         var tool = new ToolDefinition("a", "", [], "{}", Amount.MicroUsdc(0)) { Card = AnnouncedCard.Of("""{ "name":"a"}""") };
         var added = new ToolAdded(new RegisteredTool(tool, new ToolProvider("a2a", "{}")));
@@ -113,7 +113,7 @@ public class AnnouncedAgentTests
     }
 
     [Fact]
-    public void Cards_travel_in_the_capability_record_and_only_their_hashes_when_there_is_no_room()
+    public void Capability_record_includes_cards_or_only_their_hashes_when_it_is_full()
     {
         var definitions = Enumerable
             .Range(1, 4)
@@ -128,7 +128,7 @@ public class AnnouncedAgentTests
 
     /// <summary>Covers a problem that users reported: if a card is trusted by the key that it names, a copy can impersonate the owner.</summary>
     [Fact]
-    public void A_copied_card_is_its_announcers_whoever_it_names()
+    public void Copied_card_is_attributed_to_its_announcer_not_to_the_peer_it_names()
     {
         using var owner = KeyPair.Generate();
         using var thief = KeyPair.Generate();
@@ -168,7 +168,7 @@ public class AnnouncedAgentTests
     }
 
     [Fact]
-    public void An_agent_that_has_a_price_is_not_made_free_by_who_names_none()
+    public void Reannouncing_a_priced_agent_without_a_price_is_rejected()
     {
         var read = Read(Card);
         var priced = ToolRegistryState.Empty.Decide(read with { Command = read.Command with { Price = Amount.MicroUsdc(5) } });

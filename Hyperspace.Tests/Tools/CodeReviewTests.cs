@@ -44,7 +44,7 @@ public sealed class CodeReviewTests : IDisposable
     }
 
     [Fact]
-    public void A_diff_is_read_with_its_new_line_numbers()
+    public void Diff_is_parsed_with_its_new_line_numbers()
     {
         var files = UnifiedDiff.Read(Diff + "\n--- /dev/null\n+++ b/new file.py\t2026-01-01\n@@ -0,0 +1 @@\n+x = 1\n");
         Assert.Equal(["tools/run.sh", "notes.txt", "new file.py"], files.Select(f => f.Path));
@@ -56,7 +56,7 @@ public sealed class CodeReviewTests : IDisposable
     }
 
     [Property]
-    public void Whatever_a_diff_says_it_is_read(byte[] parts)
+    public void Malformed_diff_is_parsed_without_throwing(byte[] parts)
     {
         string[] lines =
         [
@@ -81,7 +81,7 @@ public sealed class CodeReviewTests : IDisposable
     }
 
     [Fact]
-    public void A_program_of_the_reviewed_project_is_no_linter()
+    public void Executable_inside_the_reviewed_project_is_not_used_as_a_linter()
     {
         var folders = new ToolFolders([_folder], "/nowhere");
         Assert.True(folders.Contains(Path.Combine(_folder, ".venv", "bin")));
@@ -95,7 +95,7 @@ public sealed class CodeReviewTests : IDisposable
     [InlineData("0/file.py:1:7: invalid-syntax: Expected a parameter", "error", "invalid-syntax: Expected a parameter")]
     [InlineData("0/file.sh:1:7: note: Double quote. [SC2086]", "note", "Double quote. [SC2086]")]
     [InlineData("0/file.yml:1:7: [error] duplication of key (key-duplicates)", "error", "duplication of key (key-duplicates)")]
-    public void Lines_of_linters_are_read(string line, string severity, string message) =>
+    public void Linter_output_lines_are_parsed_into_findings(string line, string severity, string message) =>
         Assert.Equal([new LintFinding(0, 1, severity, message)], Linter.ReadLines($"{line}\nFound 1 error.\n"));
 
     [Theory]
@@ -104,11 +104,11 @@ public sealed class CodeReviewTests : IDisposable
     [InlineData("gitlab.com/group/sub/repo", "https://gitlab.com/group/sub/repo/-/merge_requests/42.diff")]
     [InlineData("codeberg.org/my/repo", "https://codeberg.org/my/repo/pulls/42.diff")]
     [InlineData("repo", null)]
-    public void A_pull_request_is_where_its_host_shows_it(string repository, string? diff) =>
+    public void Pull_request_diff_url_depends_on_the_host(string repository, string? diff) =>
         Assert.Equal(diff, PullRequest.Of(repository, 42)?.Diff.ToString());
 
     [SkippableFact]
-    public async Task A_folder_is_reviewed_with_file_line_and_score()
+    public async Task Folder_review_returns_files_lines_and_a_score()
     {
         var result = await ReviewAsync(new { path = "." });
         Assert.Equal([("tools/run.sh", 3), ("tools/run.sh", 5)], Findings(result));
@@ -118,7 +118,7 @@ public sealed class CodeReviewTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task Of_a_diff_only_the_added_lines_are_judged()
+    public async Task Diff_review_reports_only_added_lines()
     {
         var result = await ReviewAsync(new { diff = Diff });
         Assert.Equal([("tools/run.sh", 5)], Findings(result));
@@ -126,7 +126,7 @@ public sealed class CodeReviewTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task A_pull_request_is_fetched_from_its_host()
+    public async Task Pull_request_is_fetched_from_its_host()
     {
         // Serves the diff as Gitea and Forgejo do.
         await using var host = await LoopbackSite.StartAsync(site => site.MapGet("/my/repo/pulls/42.diff", () => Results.Text(Diff)));
@@ -135,7 +135,7 @@ public sealed class CodeReviewTests : IDisposable
     }
 
     [Fact]
-    public async Task What_can_not_be_reviewed_says_what_to_do()
+    public async Task Input_that_cannot_be_reviewed_fails_with_a_remedy()
     {
         Assert.Contains("Pass path, diff, or both repo and pr", (await RunAsync(new { repo = "github.com/my/repo" })).Error, StringComparison.Ordinal);
         Assert.Contains(

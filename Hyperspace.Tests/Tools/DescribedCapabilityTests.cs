@@ -15,7 +15,7 @@ public class DescribedCapabilityTests
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_900_000_000_000);
 
     [Fact]
-    public void Skills_and_agents_follow_the_rules_of_tools()
+    public void Skills_and_agents_follow_the_same_rules_as_tools()
     {
         var described = Assert.IsType<CapabilityDescribed>(
             Assert.Single(ToolRegistryState.Empty.Decide(new ToolCommands.Describe("skill", "negotiate", "Gets a better price.", ["Trade", "trade"])).Events)
@@ -32,7 +32,7 @@ public class DescribedCapabilityTests
     }
 
     [Fact]
-    public void A_record_carries_them_and_leaves_out_what_breaks_a_rule()
+    public void Capability_record_includes_valid_descriptions_and_omits_invalid_ones()
     {
         using var keys = KeyPair.Generate();
         var record = new CapabilityRecord
@@ -73,7 +73,7 @@ public class DescribedCapabilityTests
     }
 
     [Fact]
-    public void With_the_matrix_its_order_stands_and_an_exact_name_comes_first()
+    public void Ranking_follows_the_matrix_order_but_an_exact_name_comes_first()
     {
         var tools = new[] { "weather", "sky", "rain-papers", "other" }
             .Select(n => new DiscoveredTool(new("p/" + n), ToolRegistryStateTests.Tool(n, n == "other" ? "rain too" : ""), "p", 0.5, 0, Tiers.Registry))

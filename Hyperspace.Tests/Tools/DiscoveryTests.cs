@@ -17,7 +17,7 @@ public class DiscoveryTests
     private static readonly TimeProvider Time = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(Now);
 
     [Fact]
-    public void Names_and_tags_beat_descriptions_and_equal_ones_go_by_id()
+    public void Name_and_tag_matches_rank_above_descriptions_and_ties_are_ordered_by_id()
     {
         var ranked = Rank(
             "search",
@@ -34,10 +34,10 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void With_nothing_asked_for_all_tools_come_by_id() => Assert.Equal(["a", "b"], Rank(null, [], Tool("b"), Tool("a")).Select(t => t.Definition.Name));
+    public void Empty_query_returns_all_tools_ordered_by_id() => Assert.Equal(["a", "b"], Rank(null, [], Tool("b"), Tool("a")).Select(t => t.Definition.Name));
 
     [Fact]
-    public void A_capability_is_a_condition_and_more_of_them_rank_higher() =>
+    public void Capabilities_filter_the_tools_and_more_matches_rank_higher() =>
         Assert.Equal(
             ["both", "one"],
             Rank("", ["search", "scraping"], Tool("one", "", "search"), Tool("none"), Tool("both", "", "search", "scraping")).Select(t => t.Definition.Name)
@@ -55,7 +55,7 @@ public class DiscoveryTests
     [InlineData("what is in this directory?", "directory_tree")]
     [InlineData("Please read me the notes of the last meeting, and tell me what I have to do until tomorrow", "read_text_file")]
     [InlineData("目录", "list")]
-    public void What_shares_nothing_with_a_query_is_no_answer(string query, string? found)
+    public void Tool_unrelated_to_the_query_is_not_returned(string query, string? found)
     {
         var tools = FileTools.Select(t => Found(t.Name == "write_file" ? t with { Capabilities = ["filesystem"] } : t)).ToList();
         var ranked = new ToolRanking(query, []).Rank(tools, least: ToolCommands.Discover.DefaultMinScore);
@@ -63,7 +63,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void The_matrix_orders_what_fits_and_vouches_for_what_served_well()
+    public void Matrix_orders_matching_tools_and_adds_tools_with_good_outcomes()
     {
         var matches = new Dictionary<string, MatrixMessages.Match>
         {
@@ -94,7 +94,7 @@ public class DiscoveryTests
     [InlineData("text file", 0.8, null, true, "3 tools match, all below minReputation 0.8.")]
     [InlineData("text file", null, "0.001", true, "3 tools match, all above maxPrice 0.001 USDC.")]
     [InlineData("text file", 0.3, "0.001", true, "3 tools match: 1 below minReputation 0.3, 2 above maxPrice 0.001 USDC.")]
-    public void An_empty_answer_says_why(string query, double? minReputation, string? maxPrice, bool isAlone, string why)
+    public void Empty_result_includes_the_reason(string query, double? minReputation, string? maxPrice, bool isAlone, string why)
     {
         using KeyPair poor = KeyPair.Generate(),
             good = KeyPair.Generate();
@@ -112,7 +112,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void Own_tools_need_no_reputation_and_come_before_equal_ones()
+    public void Local_tools_bypass_the_reputation_filter_and_win_ties()
     {
         using KeyPair self = KeyPair.Generate(),
             other = KeyPair.Generate();
@@ -129,7 +129,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void The_nearest_is_named_when_none_fits_well_enough()
+    public void Closest_tool_is_reported_when_none_reaches_the_minimum_score()
     {
         using var keys = KeyPair.Generate();
         var command = new ToolCommands.Discover("compare two text files", [], null, null, 10, TimeSpan.FromSeconds(1)) { MinScore = 0.9 };
@@ -142,7 +142,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void The_first_tier_keeps_a_tool_and_the_filters_hold()
+    public void Tool_keeps_the_tier_that_found_it_first_and_filters_apply()
     {
         var (plan, _) = DiscoveryPlan.Of(new ToolCommands.Discover("x", [], null, Amount.MicroUsdc(5), 2, TimeSpan.FromSeconds(1)), _ => ProviderScore.Unknown);
         using var keys = KeyPair.Generate();
@@ -153,7 +153,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void Peers_nobody_has_rated_pass_any_reputation_asked_for_and_are_marked()
+    public void Unrated_peer_passes_any_reputation_filter_and_is_marked_unknown()
     {
         var (plan, _) = DiscoveryPlan.Of(new ToolCommands.Discover("x", [], 0.8, null, 2, TimeSpan.FromSeconds(1)), _ => ProviderScore.Unknown);
         using var keys = KeyPair.Generate();
@@ -165,7 +165,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void Reputation_is_shown_filters_and_breaks_ties()
+    public void Reputation_is_returned_and_used_to_filter_and_break_ties()
     {
         using var good = KeyPair.Generate();
         using var bad = KeyPair.Generate();
@@ -185,7 +185,7 @@ public class DiscoveryTests
     [InlineData(201, 1000)]
     [InlineData(5, 0)]
     [InlineData(5, 600_000)]
-    public void Commands_over_their_limits_are_refused(int limit, int timeoutMs) =>
+    public void Limit_or_timeout_out_of_range_is_rejected(int limit, int timeoutMs) =>
         Assert.Equal(
             ErrorCodes.InvalidParams,
             DiscoveryPlan
@@ -194,7 +194,7 @@ public class DiscoveryTests
         );
 
     [Fact]
-    public void The_dht_is_asked_for_tags_names_and_words()
+    public void Dht_is_queried_for_tags_names_and_words()
     {
         var (plan, _) = DiscoveryPlan.Of(new ToolCommands.Discover("Web-Research tool", ["Search"], null, null, 1, TimeSpan.FromSeconds(1)), _ =>
             ProviderScore.Unknown
@@ -203,7 +203,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void The_cache_keeps_the_higher_sequence_and_forgets_who_was_used_longest_ago()
+    public void Cache_keeps_the_highest_sequence_and_evicts_the_least_recently_used_peer()
     {
         using KeyPair a = KeyPair.Generate(),
             b = KeyPair.Generate(),
@@ -223,7 +223,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void The_dht_takes_a_record_only_under_its_authors_key_and_picks_the_highest_sequence()
+    public void Dht_accepts_a_record_only_under_its_author_key_and_selects_the_highest_sequence()
     {
         using KeyPair a = KeyPair.Generate(),
             b = KeyPair.Generate();
@@ -243,7 +243,7 @@ public class DiscoveryTests
     }
 
     [Fact]
-    public void The_capability_topics_take_records_and_queries_only_where_they_belong()
+    public void Capability_records_and_queries_are_accepted_only_on_their_own_topics()
     {
         using KeyPair a = KeyPair.Generate(),
             b = KeyPair.Generate();

@@ -13,7 +13,7 @@ public sealed class DocumentIndexTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public async Task An_index_that_its_caller_gave_up_goes_on_where_it_was()
+    public async Task Canceled_indexing_resumes_where_it_stopped()
     {
         var text = string.Concat(Enumerable.Repeat("Quokkas live on islands.\n\n", 10));
         for (var i = 0; i < Documents; i++)
@@ -42,7 +42,7 @@ public sealed class DocumentIndexTests : IDisposable
     }
 
     [Fact]
-    public async Task The_index_is_made_when_a_tool_is_offered_and_not_while_its_first_buyer_waits()
+    public async Task Index_is_built_when_the_tool_is_registered_not_on_the_first_call()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "one.md"), "Quokkas live on islands.");
         var made = 0;
@@ -54,7 +54,7 @@ public sealed class DocumentIndexTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_cannot_be_read_is_left_out_until_it_can()
+    public async Task Unreadable_file_is_skipped_until_it_becomes_readable()
     {
         var file = Path.Combine(_folder.FullName, "one.md");
         await File.WriteAllTextAsync(file, "Quokkas live on islands.");

@@ -34,7 +34,7 @@ public class JsonSchemaTests
     [InlineData("""{"properties":{"a":{"minLength":2,"maxLength":3}}}""", """{"a":"😀😀"}""", """{"a":"😀"}""")]
     [InlineData("""{"properties":{"a":{"pattern":"^(?=x)x+$"}}}""", """{"a":"xx"}""", """{"a":"y"}""")]
     [InlineData("""{"not":{"required":["a"]}}""", """{"b":1}""", """{"a":1}""")]
-    public void Each_keyword_lets_the_good_value_through_and_stops_the_bad_one(string schema, string good, string bad)
+    public void Each_keyword_accepts_the_valid_value_and_rejects_the_invalid_one(string schema, string good, string bad)
     {
         Assert.True(JsonSchema.TryCompile(schema, out var compiled, out var error), error);
         Assert.Empty(compiled.Validate(JsonDocument.Parse(good).RootElement));
@@ -63,7 +63,7 @@ public class JsonSchemaTests
     [InlineData("""{"enum":"a"}""", "'/enum' must be an array")]
     [InlineData("""{"dependentRequired":{"a":"b"}}""", "'/dependentRequired/a' must be an array of property names")]
     [InlineData("""{"dependencies":{"a":[1]}}""", "'/dependencies/a' must be an array of property names")]
-    public void A_schema_that_can_not_be_trusted_is_refused_with_the_reason(string schema, string reason)
+    public void Invalid_schema_is_rejected_with_the_reason(string schema, string reason)
     {
         Assert.False(JsonSchema.TryCompile(schema, out _, out var error));
         Assert.Contains(reason, error, StringComparison.Ordinal);
@@ -84,7 +84,7 @@ public class JsonSchemaTests
     [InlineData("""{"if":{"properties":{"a":{"pattern":"[\\p{Script=Latin}]"}}},"then":false,"else":false}""", "not a valid .NET regular expression")]
     [InlineData("""{"oneOf":[{"properties":{"a":{"pattern":"[\\p{Script=Latin}]"}}},{"type":"object"}]}""", "not a valid .NET regular expression")]
     [InlineData("""{"properties":{"b":{"contains":{"pattern":"[\\p{Script=Latin}]"},"maxContains":0}}}""", "not a valid .NET regular expression")]
-    public void What_can_not_be_read_of_a_schema_refuses_nothing(string schema, string reason)
+    public void Unsupported_reference_or_pattern_is_reported_and_rejects_no_value(string schema, string reason)
     {
         Assert.True(JsonSchema.TryCompile(schema, out var compiled, out var error), error);
         Assert.Contains(reason, compiled.Open.First(), StringComparison.Ordinal);
@@ -92,7 +92,7 @@ public class JsonSchemaTests
     }
 
     [Fact]
-    public void A_schema_that_calls_itself_ends()
+    public void Validation_against_a_recursive_schema_terminates()
     {
         Assert.True(JsonSchema.TryCompile("""{"$ref":"#"}""", out var loop, out _));
         Assert.NotEmpty(loop.Validate(JsonDocument.Parse("{}").RootElement));
@@ -102,7 +102,7 @@ public class JsonSchemaTests
     }
 
     [Fact]
-    public void A_schema_that_doubles_its_work_at_each_level_gives_up()
+    public void Validation_against_an_exponential_schema_is_aborted()
     {
         var levels = string.Join(
             ',',
@@ -113,7 +113,7 @@ public class JsonSchemaTests
     }
 
     [Fact]
-    public void Errors_name_the_path_and_are_bounded()
+    public void Errors_include_the_path_and_are_limited_in_number()
     {
         Assert.True(JsonSchema.TryCompile("""{"properties":{"list":{"items":{"type":"integer"}}}}""", out var schema, out _));
         var errors = schema.Validate(JsonDocument.Parse($$"""{"list":[{{string.Join(',', Enumerable.Repeat("\"x\"", 100))}}]}""").RootElement);

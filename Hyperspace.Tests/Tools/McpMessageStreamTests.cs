@@ -24,7 +24,7 @@ public class McpMessageStreamTests
     [InlineData(McpFraming.Events, "event: message\r\nid: 1\r\ndata: " + Answer + "\r\n\r\n: ping\n\ndata: " + Answer + "\n\n")]
     [InlineData(McpFraming.Events, "data: {\"jsonrpc\":\"2.0\",\ndata: \"id\":7,\ndata: \"result\":{}}\n\n")]
     [InlineData(McpFraming.None, "<html>{")]
-    public void What_can_be_read_passes_unchanged_in_any_parts(Enum framing, string sent)
+    public void Readable_input_passes_through_unchanged_for_any_buffer_size(Enum framing, string sent)
     {
         for (var size = 1; size <= sent.Length; size++)
         {
@@ -36,7 +36,7 @@ public class McpMessageStreamTests
     [InlineData(McpFraming.Lines)]
     [InlineData(McpFraming.Events)]
     [InlineData(McpFraming.Whole)]
-    public void An_answer_that_is_too_long_is_an_error_of_its_own_call(Enum framing)
+    public void Oversized_response_fails_only_its_own_call(Enum framing)
     {
         var (before, after) = framing switch
         {
@@ -56,7 +56,7 @@ public class McpMessageStreamTests
     }
 
     [Property]
-    public void The_id_is_found_wherever_it_stands_and_however_the_text_comes(string[] texts, int id, byte at, byte size)
+    public void Response_id_is_found_at_any_position_and_for_any_chunk_size(string[] texts, int id, byte at, byte size)
     {
         var members = texts.Select((text, i) => ($"m{i}", (JsonNode?)new JsonObject { ["id"] = text, [text ?? ""] = "\"id\":3," })).ToList();
         members.Insert(at % (members.Count + 1), ("id", id));
@@ -75,7 +75,7 @@ public class McpMessageStreamTests
     }
 
     [Property]
-    public void Half_surrogate_pairs_become_text_that_can_be_read(char[] units)
+    public void Unpaired_surrogates_become_replacement_characters(char[] units)
     {
         var json = Encoding.UTF8.GetBytes($"\"{string.Concat(units.Concat(['\ud83d', 'a', '\udc00', '\ud83d', '\ude00']).Select(u => $"\\u{(int)u:X4}"))}\"");
         SurrogatePairs.Mend(json);

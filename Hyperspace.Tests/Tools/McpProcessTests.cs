@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Tools;
 public class McpProcessTests
 {
     [SkippableFact]
-    public async Task A_server_sees_nothing_of_the_peers_environment_but_what_it_needs_and_what_it_is_given()
+    public async Task Server_receives_only_essential_and_configured_environment_variables()
     {
         Skip.If(OperatingSystem.IsWindows(), "Requires the 'env' command.");
         const string Secret = "HYPERSPACE_TEST_SECRET";

@@ -41,7 +41,7 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task Search_finds_the_passage_in_which_all_words_occur()
+    public async Task Search_finds_the_passage_that_contains_all_words()
     {
         var run = await Docs("docs-search", new { query = "closes highest vouchers" });
         Assert.True(run.Ok, run.Error);
@@ -53,14 +53,14 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task Any_word_is_enough_when_asked_for()
+    public async Task Search_in_any_mode_matches_any_word()
     {
         Assert.Equal(0, Count(await Docs("docs-search", new { query = "voucher gossip" })));
         Assert.Equal(3, Count(await Docs("docs-search", new { query = "voucher gossip", mode = "any" })));
     }
 
     [Fact]
-    public void An_article_is_read_without_what_stands_around_it()
+    public void Article_is_extracted_without_navigation_or_hidden_content()
     {
         const string Sentence = "Zebras sleep standing up, and only when others of their herd are near, so that one of them can warn the rest of lions. ";
         var links = string.Concat(Enumerable.Range(0, 30).Select(i => $"<li><a href=/{i}>Other post {i}</a></li>"));
@@ -75,10 +75,10 @@ public sealed class RunnerTests : IDisposable
     [InlineData("NEAR(voucher) AND NOT *")]
     [InlineData("title:voucher^")]
     [InlineData("'; DROP TABLE passages; --")]
-    public async Task Query_operators_are_only_words(string query) => Assert.True((await Docs("docs-search", new { query })).Ok);
+    public async Task Query_operators_are_treated_as_plain_words(string query) => Assert.True((await Docs("docs-search", new { query })).Ok);
 
     [Fact]
-    public async Task Changed_added_and_removed_files_are_seen_at_the_next_search()
+    public async Task Search_reflects_changed_added_and_removed_files()
     {
         Assert.Equal(1, Count(await Docs("docs-search", new { query = "gossip" })));
         File.WriteAllText(Path.Combine(_folder, "new.md"), "# New\n\ngossip again, longer\n");
@@ -89,7 +89,7 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task Reading_gives_a_document_or_a_section_and_nothing_outside_the_folder()
+    public async Task Read_returns_a_document_or_section_and_nothing_outside_the_folder()
     {
         Assert.Equal("channels.md\npeers.txt", (await Docs("docs-read", new { })).Content);
         Assert.Contains("highest voucher", (await Docs("docs-read", new { file = "channels.md", section = "closing" })).Content, StringComparison.Ordinal);
@@ -102,7 +102,7 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    public void A_configuration_that_can_not_work_is_refused()
+    public void Invalid_provider_configuration_is_rejected()
     {
         var runners = new ToolRunners([_builtin]);
         Assert.Null(runners.Accept(new ToolProvider("builtin", """{"tool":"fetch-page"}""")));
@@ -131,14 +131,14 @@ public sealed class RunnerTests : IDisposable
     [InlineData("http", """{"type":"http","url":"http://a","header":{}}""", "Unknown parameter 'provider.header'. Did you mean 'provider.headers'?")]
     [InlineData("http", """{"type":"http","url":"http://a","headers":{"X-Key":1}}""", "'provider.headers' must be")]
     [InlineData("http", """{"type":"http","url":"http://a","headers":{"X Key":"k"}}""", "'provider.headers' must be")]
-    public void A_provider_with_what_nobody_reads_is_refused(string type, string configuration, string said)
+    public void Provider_with_an_unknown_or_malformed_parameter_is_rejected(string type, string configuration, string said)
     {
         using var http = new HttpRunner();
         Assert.StartsWith(said, new ToolRunners([_builtin, http]).Accept(new ToolProvider(type, configuration))?.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_page_is_fetched_and_read()
+    public async Task Fetched_page_returns_its_title_text_and_links()
     {
         await using var site = await Site();
         var run = await Fetch(site, "/page");
@@ -155,7 +155,7 @@ public sealed class RunnerTests : IDisposable
     [InlineData("/binary", ErrorCodes.ToolFailed)]
     [InlineData("/missing", ErrorCodes.ToolFailed)]
     [InlineData("/loop", ErrorCodes.ToolFailed)]
-    public async Task Pages_over_the_limits_are_failures(string path, string code)
+    public async Task Oversized_binary_missing_or_looping_page_fails(string path, string code)
     {
         await using var site = await Site();
         var run = await Fetch(site, path);
@@ -164,7 +164,7 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_private_address_is_not_fetched_unless_the_tool_was_registered_so()
+    public async Task Private_address_is_not_fetched_by_default()
     {
         await using var site = await Site();
         foreach (
@@ -200,11 +200,11 @@ public sealed class RunnerTests : IDisposable
     [InlineData("fe80::1", false)]
     [InlineData("::ffff:10.0.0.1", false)]
     [InlineData("64:ff9b::a00:1", false)]
-    public void Only_globally_routed_addresses_are_public(string address, bool isPublic) =>
+    public void Only_globally_routable_addresses_are_public(string address, bool isPublic) =>
         Assert.Equal(isPublic, PublicAddresses.IsPublic(IPAddress.Parse(address)));
 
     [Fact]
-    public async Task An_endpoint_gets_the_parameters_and_its_answer_comes_back()
+    public async Task Http_endpoint_receives_the_parameters_and_its_response_is_returned()
     {
         await using var site = await Site();
         using var http = new HttpRunner();
@@ -229,7 +229,7 @@ public sealed class RunnerTests : IDisposable
     [InlineData("/picture", "image", "data", "image/png")]
     [InlineData("/sound", "audio", "data", "audio/ogg")]
     [InlineData("/file", "resource", "blob", "application/pdf")]
-    public async Task An_endpoint_that_answers_with_a_file_gives_a_content_block(string path, string type, string member, string mimeType)
+    public async Task Binary_http_response_becomes_a_content_block(string path, string type, string member, string mimeType)
     {
         await using var site = await Site();
         var run = await PostAsync(site, path);
@@ -247,7 +247,7 @@ public sealed class RunnerTests : IDisposable
     [InlineData("utf-16", null, "with a byte order mark")]
     [InlineData("utf-8", "utf8", "Grüße")]
     [InlineData("windows-1252", null, "Grüße")]
-    public async Task An_endpoints_text_is_read_in_its_charset(string encoding, string? said, string text)
+    public async Task Http_response_text_is_decoded_with_its_charset(string encoding, string? said, string text)
     {
         var written = BoundedReader.EncodingOf(encoding)!;
         byte[] bytes = [.. said is null ? written.GetPreamble() : [], .. written.GetBytes(text)];
@@ -262,7 +262,7 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task What_can_not_be_read_is_refused_in_words()
+    public async Task Unsupported_or_oversized_http_response_fails_with_the_reason()
     {
         await using var site = await Site();
         Assert.Contains("charset x-none", (await PostAsync(site, "/strange")).Error, StringComparison.Ordinal);
@@ -272,7 +272,7 @@ public sealed class RunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_page_says_its_own_charset_and_that_it_was_cut()
+    public async Task Page_is_decoded_with_its_meta_charset_and_truncation_is_reported()
     {
         await using var site = await Site();
         Assert.Equal("привет", (await Fetch(site, "/cyrillic")).Content);

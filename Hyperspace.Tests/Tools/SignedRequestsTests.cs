@@ -23,7 +23,7 @@ public partial class SignedRequestsTests
 
     /// <summary>Uses the test vector from RFC 9421, B.2.6. Ed25519 signatures are deterministic.</summary>
     [Fact]
-    public void The_signature_base_is_that_of_the_standard()
+    public void Signature_base_matches_the_rfc_9421_test_vector()
     {
         var (_, text) = SignedRequests.Base(
             [
@@ -44,7 +44,7 @@ public partial class SignedRequestsTests
     }
 
     [Fact]
-    public async Task A_call_carries_who_pays_for_what_and_configured_headers_cannot_say_otherwise()
+    public async Task Request_has_buyer_tool_and_price_headers_that_configuration_cannot_override()
     {
         var sent = await SendAsync(new CallKey("12D3buyer", "req\n1"), """, "headers":{"Hyperspace-Price":"0 USDC","X-Own":"kept"}""");
         Assert.Equal("sum", sent.Headers["hyperspace-tool"]);
@@ -57,7 +57,7 @@ public partial class SignedRequestsTests
 
     /// <summary>Runs the sample from docs/tools.md in Node.js against a request that a peer sent.</summary>
     [ThoroughFact]
-    public async Task The_documented_check_takes_the_peers_requests_and_no_others()
+    public async Task Documented_verifier_accepts_signed_requests_and_rejects_tampered_ones()
     {
         var sent = await SendAsync(new CallKey("12D3buyer", "req-1"), "");
         Assert.Equal("true", await CheckAsync(sent));

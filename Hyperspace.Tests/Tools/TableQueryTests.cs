@@ -30,7 +30,7 @@ public sealed class TableQueryTests : IDisposable
     [InlineData("sales.csv", "SELECT max(zip), count(amount) FROM data", """[["00751",2]]""")]
     [InlineData("sales.csv", "SELECT name FROM data WHERE amount > 3.9", """[["Bo, Jr"]]""")]
     [InlineData("t.db", "SELECT a, b FROM t ORDER BY a", """[[1,"x"],[2,"[2 bytes]"]]""")]
-    public async Task Sql_answers_over_csv_and_sqlite(string file, string sql, string rows)
+    public async Task Sql_query_returns_rows_from_csv_and_sqlite_files(string file, string sql, string rows)
     {
         var run = await RunAsync(new { file, sql });
         Assert.True(run.Ok, run.Error);
@@ -38,7 +38,7 @@ public sealed class TableQueryTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_sql_it_shows_what_there_is() =>
+    public async Task Call_without_sql_lists_the_tables_and_columns() =>
         Assert.Equal(
             ["data(name, city, zip, amount)", "t(a, b)"],
             [(await RunAsync(new { file = "sales.csv" })).Content, (await RunAsync(new { file = "t.db" })).Content]
@@ -53,7 +53,7 @@ public sealed class TableQueryTests : IDisposable
     [InlineData("VACUUM INTO '/tmp/hyperspace-copy.db'")]
     [InlineData("PRAGMA writable_schema = ON")]
     [InlineData("SELECT load_extension('x')")]
-    public async Task Nothing_is_written_and_no_other_file_opened(string sql)
+    public async Task Statement_that_writes_or_opens_another_file_is_rejected(string sql)
     {
         var before = await File.ReadAllBytesAsync(Path.Combine(_folder, "t.db"));
         var run = await RunAsync(new { file = "t.db", sql });
@@ -68,7 +68,7 @@ public sealed class TableQueryTests : IDisposable
     [InlineData("link.csv", "cannot read hidden files, links")]
     [InlineData("data/own.csv", "the peer's data directory")]
     [InlineData("none.csv", "Available files: sales.csv, t.db")]
-    public async Task Only_files_of_open_folders_are_read(string file, string why)
+    public async Task Only_files_in_allowed_folders_can_be_read(string file, string why)
     {
         var run = await RunAsync(new { file });
         Assert.False(run.Ok);
@@ -76,7 +76,7 @@ public sealed class TableQueryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_wrong_query_is_told_what_there_is() =>
+    public async Task Invalid_query_error_lists_the_available_tables() =>
         Assert.Contains(
             "no such column: town'. Available tables: data(name, city",
             (await RunAsync(new { file = "sales.csv", sql = "SELECT town FROM data" })).Error,
@@ -84,7 +84,7 @@ public sealed class TableQueryTests : IDisposable
         );
 
     [Fact]
-    public async Task A_long_answer_is_cut_and_says_so()
+    public async Task Long_result_is_truncated_with_a_notice()
     {
         const string Sql = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n";
         var run = await RunAsync(
@@ -100,7 +100,7 @@ public sealed class TableQueryTests : IDisposable
     }
 
     [Fact]
-    public async Task An_endless_query_ends_with_its_caller()
+    public async Task Endless_query_stops_when_the_caller_cancels()
     {
         using var caller = new CancellationTokenSource(TimeSpan.FromMilliseconds(200));
         const string Sql = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";

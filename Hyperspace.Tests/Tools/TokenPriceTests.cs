@@ -16,11 +16,11 @@ public class TokenPriceTests
     [InlineData(3, 1000, 334, 2)]
     [InlineData(3, 1000, 1000, 3)]
     [InlineData(0, 1, 1_000_000, 0)]
-    public void A_stream_costs_its_total_rounded_up_once(ulong price, int per, long tokens, ulong cost) =>
+    public void Stream_cost_is_rounded_up_once_on_the_total(ulong price, int per, long tokens, ulong cost) =>
         Assert.Equal(Amount.MicroUsdc(cost), Tool(price, per).CostOf(tokens));
 
     [Property]
-    public Property However_a_stream_is_cut_its_pieces_cost_what_the_whole_costs() =>
+    public Property Chunk_costs_sum_to_the_stream_cost_for_any_split() =>
         Prop.ForAll(
             Gen.Choose(0, 5_000).ToArbitrary(),
             Gen.Choose(1, ToolDefinition.MaxPerTokens).ToArbitrary(),
@@ -42,7 +42,7 @@ public class TokenPriceTests
         );
 
     [Fact]
-    public void A_total_over_the_largest_amount_is_an_overflow() => Assert.ThrowsAny<Exception>(() => Tool(Amount.MaxMicroUnits, 1).CostOf(long.MaxValue));
+    public void Total_above_the_maximum_amount_throws() => Assert.ThrowsAny<Exception>(() => Tool(Amount.MaxMicroUnits, 1).CostOf(long.MaxValue));
 
     private static ToolDefinition Tool(ulong price, int per) => new("t", "", [], "{}", Amount.MicroUsdc(price), per);
 }

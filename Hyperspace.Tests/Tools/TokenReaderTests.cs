@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Tools;
 public class TokenReaderTests
 {
     [Fact]
-    public async Task Each_event_is_a_token_and_done_ends_the_stream() =>
+    public async Task Each_event_is_a_token_and_the_done_marker_ends_the_stream() =>
         Assert.Equal(
             ["Hello", " world", "two\nlines", ""],
             await TextsAsync(
@@ -19,15 +19,15 @@ public class TokenReaderTests
         );
 
     [Fact]
-    public async Task An_event_that_the_end_cuts_off_is_dropped() => Assert.Equal(["whole"], await TextsAsync("data: whole\n\ndata: half", events: true));
+    public async Task Incomplete_final_event_is_dropped() => Assert.Equal(["whole"], await TextsAsync("data: whole\n\ndata: half", events: true));
 
     [Fact]
-    public async Task Other_bodies_are_read_line_by_line() => Assert.Equal(["a", "", "b"], await TextsAsync("a\r\n\nb", events: false));
+    public async Task Body_that_is_not_an_event_stream_is_read_line_by_line() => Assert.Equal(["a", "", "b"], await TextsAsync("a\r\n\nb", events: false));
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_line_over_the_limit_is_an_error_and_the_last_token(bool events)
+    public async Task Oversized_line_returns_an_error_and_ends_the_stream(bool events)
     {
         var reader = new TokenReader(
             new MemoryStream(Encoding.UTF8.GetBytes("data: ok\n\ndata: " + new string('x', TokenReader.MaxToken + 1) + "\n\ndata: more\n\n")),
@@ -43,7 +43,7 @@ public class TokenReaderTests
     }
 
     [Fact]
-    public async Task An_event_of_many_lines_over_the_limit_is_an_error()
+    public async Task Oversized_multi_line_event_returns_an_error()
     {
         var reader = new TokenReader(
             new MemoryStream(Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("data: " + new string('x', 30_000) + "\n", 3)) + "\n")),
@@ -53,7 +53,7 @@ public class TokenReaderTests
     }
 
     [Property(MaxTest = 200)]
-    public Property However_the_body_is_cut_the_tokens_are_the_same() =>
+    public Property Tokens_are_the_same_for_any_chunk_size() =>
         Prop.ForAll(Gen.Choose(0, 40).Select(n => (int)n).ListOf(6).ToArbitrary(), Gen.Choose(1, 9).ToArbitrary(), (lengths, piece) =>
         {
             var texts = lengths.Select((length, i) => new string((char)('a' + i), length)).ToList();

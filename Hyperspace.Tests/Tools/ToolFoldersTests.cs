@@ -13,7 +13,7 @@ public sealed class ToolFoldersTests : IDisposable
     [InlineData("work", "to-data/")]
     [InlineData("work", "to-work/data")]
     [InlineData("to-work", "work/data")]
-    public void The_peers_own_data_is_closed_by_whichever_name_it_was_given(string folder, string data)
+    public void Data_directory_is_inaccessible_even_when_configured_through_a_link(string folder, string data)
     {
         _directory.CreateSubdirectory("work/data");
         File.WriteAllText(At("work/open.csv"), "");

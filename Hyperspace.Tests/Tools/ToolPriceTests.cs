@@ -19,7 +19,7 @@ public class ToolPriceTests
     ).ToArbitrary();
 
     [Property(MaxTest = 2000)]
-    public Property Nothing_within_a_limit_costs_more_than_the_limit_would() => Prop.ForAll(Prices, Prices, (price, limit) =>
+    public Property Price_within_a_limit_never_costs_more_than_the_limit() => Prop.ForAll(Prices, Prices, (price, limit) =>
         {
             Assert.True(price.IsWithin(price));
             if (price.Amount.IsZero)
@@ -35,7 +35,7 @@ public class ToolPriceTests
         });
 
     [Property(MaxTest = 500)]
-    public Property What_the_call_allows_counts_before_what_was_shown() => Prop.ForAll(Prices, Prices, Prices, (price, allowed, known) =>
+    public Property Max_price_of_the_call_takes_precedence_over_the_quote() => Prop.ForAll(Prices, Prices, Prices, (price, allowed, known) =>
         {
             Assert.Null(PriceLimits.Check(price, price, null));
             Assert.Null(PriceLimits.Check(price, null, price));
@@ -45,7 +45,7 @@ public class ToolPriceTests
         });
 
     [Fact]
-    public void Shown_prices_survive_a_restart_and_however_many_are_shown_the_last_ones_are_kept()
+    public void Quotes_survive_a_restart_and_only_the_most_recent_are_retained()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-prices-");
         const int capacity = 100;

@@ -21,11 +21,11 @@ public class ToolRegistryStateTests
     [InlineData("with space")]
     [InlineData("ümlaut")]
     [InlineData("a/b")]
-    public void A_bad_name_is_refused(string name) =>
+    public void Invalid_tool_name_is_rejected(string name) =>
         Assert.Equal(ErrorCodes.InvalidParams, ToolRegistryState.Empty.Decide(new ToolCommands.Register(Tool(name), Provider)).Refusal?.Code);
 
     [Fact]
-    public void Limits_hold()
+    public void Registration_that_exceeds_a_limit_is_rejected()
     {
         Assert.Equal(ErrorCodes.InvalidParams, Refused(Tool(new string('a', 129))));
         Assert.Equal(ErrorCodes.TooLarge, Refused(Tool("a", new string('x', 8193))));
@@ -40,7 +40,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void Tags_become_lower_case_and_registering_the_same_again_changes_nothing()
+    public void Tags_are_normalized_and_registering_the_same_tool_again_is_a_no_op()
     {
         var command = new ToolCommands.Register(Tool("a", "d", " Search ", "search"), Provider);
         var state = PersistAndReply(ToolRegistryState.Empty, command);
@@ -49,7 +49,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void A_new_price_changes_nothing_else_of_a_tool()
+    public void Setting_a_price_changes_nothing_else_about_the_tool()
     {
         var state = PersistAndReply(ToolRegistryState.Empty, new ToolCommands.Register(Tool("a", "d", "tag"), Provider));
         var before = state.Tools["a"];
@@ -62,7 +62,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void A_server_is_forgotten_with_its_last_tool_and_names_never_clash()
+    public void Server_is_removed_with_its_last_tool_and_tool_names_never_collide()
     {
         var one = Attach("x", "server", "read", "write");
         var two = Attach("y", "server", "read");
@@ -74,7 +74,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void Long_and_odd_names_of_a_server_stay_apart()
+    public void Long_and_unusual_server_tool_names_stay_valid_and_distinct()
     {
         var names = ToolRegistryState
             .Empty.Decide(Attach("x", "@scope/odd server!", "a b", "a_b", new string('n', 200) + "1", new string('n', 200) + "2"))
@@ -84,7 +84,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void A_servers_tool_with_an_odd_schema_is_left_out_with_the_reason()
+    public void Server_tool_with_an_invalid_schema_is_skipped_with_the_reason()
     {
         var odd = new McpTool("odd", "d", """{"type":"object","properties":{"a":{"type":"strin"}}}""");
         var twice = new McpTool("twice", "d", """{"type":"object","type":"object"}""");
@@ -101,7 +101,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void A_tool_that_runs_only_as_a_task_is_left_out_with_the_reason()
+    public void Server_tool_that_requires_task_execution_is_skipped_with_the_reason()
     {
         var attach = Attach("x", "server", "read");
         var decision = ToolRegistryState.Empty.Decide(
@@ -135,7 +135,7 @@ public class ToolRegistryStateTests
         """{"type":"object","properties":{"a":{"type":["null","string"],"enum":["x",null,"y"]},"b":{}},"required":["a"],"anyOf":[{"minProperties":1},{"required":["b"]}]}""",
         false
     )]
-    public void A_pin_ignores_the_order_that_means_nothing(string schema, bool same) =>
+    public void Pin_ignores_insignificant_schema_order(string schema, bool same) =>
         Assert.Equal(
             same,
             new McpTool("t", "d", schema).Pin
@@ -151,11 +151,11 @@ public class ToolRegistryStateTests
     [InlineData("""{"enum":[[1,2]]}""", """{"enum":[[2,1]]}""")]
     [InlineData("""{"items":[{"type":"string"},{}]}""", """{"items":[{},{"type":"string"}]}""")]
     [InlineData("""{"properties":{"required":{}}}""", """{"properties":{"required":true}}""")]
-    public void A_pin_keeps_the_order_that_means_something(string one, string other) =>
+    public void Pin_reflects_significant_schema_differences(string one, string other) =>
         Assert.NotEqual(new McpTool("t", "d", one).Pin, new McpTool("t", "d", other).Pin);
 
     [Fact]
-    public void What_changed_is_told_by_field_before_and_after()
+    public void Changes_are_reported_per_field_with_old_and_new_values()
     {
         var approved = Tool("t", new string('x', 500) + "reads") with { InputSchema = """{"type":"object","properties":{"a":{"type":"string"}}}""" };
         Assert.Null(new McpTool("t", approved.Description, """{"properties":{"a":{"type":"string"}},"type":"object"}""").ChangesSince(approved));
@@ -170,7 +170,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void Pins_of_earlier_builds_are_taken_over()
+    public void Legacy_pin_is_migrated()
     {
         // The pin as persisted by a build that predates the current pinning rule.
         const string Pin = "97c9b6faea700a1bc2eeb583b54e1410b05f00b6efd7867d2a76f34f148b6f59";
@@ -187,7 +187,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void Tools_that_a_server_lists_no_more_are_withdrawn_until_they_are_back_as_they_were()
+    public void Delisted_server_tool_is_withdrawn_until_it_returns_unchanged()
     {
         var attach = Attach("x", "server", "read", "write") with { Wanted = ["read", "write"] };
         var state = PersistAndReply(ToolRegistryState.Empty, attach);
@@ -201,7 +201,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void New_tools_are_offered_where_all_were_wanted_but_none_that_was_unregistered()
+    public void New_server_tools_are_registered_without_a_filter_but_unregistered_ones_stay_removed()
     {
         var attach = Attach("x", "server", "read", "write");
         var state = PersistAndReply(PersistAndReply(ToolRegistryState.Empty, attach), new ToolCommands.Unregister("server.write"));
@@ -213,7 +213,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void A_server_that_never_stops_adding_tools_fills_the_registry_and_no_more()
+    public void Server_that_keeps_adding_tools_cannot_exceed_the_registry_limit()
     {
         var attach = Attach("x", "server", "read");
         var state = PersistAndReply(ToolRegistryState.Empty, attach);
@@ -226,7 +226,7 @@ public class ToolRegistryStateTests
     }
 
     [Property]
-    public void The_journal_gives_back_the_same_state((byte Name, byte Kind)[] steps)
+    public void Registry_state_round_trips_through_the_journal((byte Name, byte Kind)[] steps)
     {
         var state = steps.Aggregate(ToolRegistryState.Empty, (s, step) => (step.Kind % 5) switch
             {
@@ -246,7 +246,7 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
-    public void A_server_whose_tools_have_a_price_is_made_free_only_by_who_names_0()
+    public void Priced_server_tools_become_free_only_with_an_explicit_price_of_zero()
     {
         var free = Attach("x", "server", "read", "write") with { Price = Amount.MicroUsdc(0) };
         var omitted = free with { IsPriceOmitted = true };

@@ -42,7 +42,7 @@ public class ToolRunTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void A_content_block_arrives_as_the_server_wrote_it(string block)
+    public void Content_block_arrives_unchanged(string block)
     {
         var run = Overseas(ToRun($$"""{"content":[{"type":"text","text":"first"},{{block}}]}"""));
         Assert.True(run.Ok, run.Error);
@@ -54,7 +54,7 @@ public class ToolRunTests
     }
 
     [Property]
-    public void Any_bytes_arrive_as_they_were(byte[] data)
+    public void Arbitrary_binary_data_arrives_unchanged(byte[] data)
     {
         var text = Convert.ToBase64String(data);
         var run = Overseas(ToRun($$"""{"content":[{"type":"image","data":"{{text}}","mimeType":"image/png"}]}"""));
@@ -63,7 +63,7 @@ public class ToolRunTests
     }
 
     [Fact]
-    public void A_text_that_is_there_whole_is_a_success_though_its_structured_copy_is_too_large()
+    public void Complete_text_succeeds_even_if_its_structured_copy_is_too_large()
     {
         var text = new string('x', 2_500_000);
         var run = ToRun($$"""{"content":[{"type":"text","text":"{{text}}"}],"structuredContent":{"content":"{{text}}"} }""");
@@ -73,14 +73,14 @@ public class ToolRunTests
     }
 
     [Fact]
-    public void Escaped_letters_take_no_more_room_than_others()
+    public void Escaped_non_ascii_characters_are_stored_unescaped()
     {
         var run = ToRun("""{"content":[],"structuredContent":{"a":"\u3042\"\n\u0001"}}""");
         Assert.Equal("""{"a":"あ\"\n\u0001"}""", run.Structured);
     }
 
     [Fact]
-    public void The_wire_format_of_an_outcome_stays_what_it_is()
+    public void Outcome_wire_format_is_frozen()
     {
         var outcome = OutcomeOf(ToRun("""{"content":[{"type":"image","data":"AQID","mimeType":"image/png"}]}"""));
         outcome.LeftOut = "x";
@@ -91,7 +91,7 @@ public class ToolRunTests
     }
 
     [Fact]
-    public void A_single_text_is_not_carried_twice()
+    public void Single_text_block_is_not_duplicated()
     {
         var run = ToRun("""{"content":[{"type":"text","text":"hello"}]}""");
         Assert.Equal("hello", run.Content);
@@ -99,7 +99,7 @@ public class ToolRunTests
     }
 
     [Fact]
-    public void A_picture_of_two_megabytes_passes_whole_and_a_long_text_too()
+    public void Two_megabyte_image_and_long_text_arrive_intact()
     {
         var (picture, text) = (Picture(2 * 1024 * 1024), new string('ö', 900_000));
         var run = Overseas(ToolRun.Success(text, """{"a":1}""", [picture]));
@@ -109,7 +109,7 @@ public class ToolRunTests
     }
 
     [Fact]
-    public void What_is_too_large_is_named_and_the_rest_arrives()
+    public void Oversized_block_is_reported_as_omitted_and_the_rest_arrives()
     {
         var run = Overseas(
             ToRun(
@@ -138,7 +138,7 @@ public class ToolRunTests
     }
 
     [Fact]
-    public void A_result_of_which_nothing_could_be_carried_is_a_failure()
+    public void Result_fails_when_all_of_its_content_is_oversized()
     {
         Assert.StartsWith(ErrorCodes.TooLarge, ToolRun.Success("[image]", null, [Picture(LargestFrame)]).Error, StringComparison.Ordinal);
         Assert.StartsWith(ErrorCodes.TooLarge, ToolRun.Success("", $"\"{new string('x', LargestFrame)}\"").Error, StringComparison.Ordinal);
@@ -146,7 +146,7 @@ public class ToolRunTests
     }
 
     [Fact]
-    public void A_text_that_is_cut_says_so_and_is_cut_between_characters()
+    public void Long_text_is_truncated_at_a_character_boundary_with_a_notice()
     {
         var run = Overseas(ToolRun.Success(string.Concat(Enumerable.Repeat("a👋", LargestFrame / 4))));
         Assert.True(run.Ok);
@@ -155,7 +155,7 @@ public class ToolRunTests
     }
 
     [ThoroughProperty(50)]
-    public Property No_result_is_over_a_frame_and_none_shrinks_in_silence()
+    public Property Result_always_fits_in_a_frame_and_any_truncation_is_reported()
     {
         var size = Gen.Elements(0, 1, 1000, 1_000_000, 2_000_000, 5_000_000);
         return Prop.ForAll(size.Three().ToArbitrary(), size.ListOf().ToArbitrary(), (texts, pictures) =>
@@ -176,7 +176,7 @@ public class ToolRunTests
     [InlineData("""{"content":[{"type":"text","text":"said"},"no block",null,{"text":"no type"},{"type":"image","a":1,"a":2}]}""", "said")]
     [InlineData("""{"content":null,"structuredContent":["a","b"]}""", "")]
     [InlineData("""{}""", "")]
-    public void An_odd_answer_of_a_server_can_be_written_wherever_it_goes(string result, string content)
+    public void Malformed_server_response_can_still_be_serialized(string result, string content)
     {
         var run = Overseas(ToRun(result));
         Assert.True(run.Ok, run.Error);
@@ -188,17 +188,17 @@ public class ToolRunTests
     [InlineData("""{"content":"a string"}""")]
     [InlineData("""{"content":["no block"]}""")]
     [InlineData("null")]
-    public void What_is_no_result_is_a_failure(string result) => Assert.StartsWith(ErrorCodes.BridgeFailed, ToRun(result).Error, StringComparison.Ordinal);
+    public void Response_that_is_not_a_valid_result_fails(string result) => Assert.StartsWith(ErrorCodes.BridgeFailed, ToRun(result).Error, StringComparison.Ordinal);
 
     [Fact]
-    public void The_structured_result_of_a_failure_is_kept()
+    public void Structured_result_of_a_failure_is_preserved()
     {
         var run = Overseas(ToRun("""{"content":[{"type":"text","text":"no such row"}],"structuredContent":{"code":7},"isError":true}"""));
         Assert.Equal((false, "no such row", """{"code":7}""", $"{ErrorCodes.ToolFailed}: no such row"), (run.Ok, run.Content, run.Structured, run.Error));
     }
 
     [Fact]
-    public void What_another_peer_says_can_be_written_whatever_it_is()
+    public void Any_outcome_from_another_peer_can_be_serialized()
     {
         var deep = new string('[', 63) + new string(']', 63);
         foreach (

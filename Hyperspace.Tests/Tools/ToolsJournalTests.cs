@@ -45,7 +45,7 @@ public class ToolsJournalTests
 
     [Theory]
     [MemberData(nameof(Manifests))]
-    public void What_was_written_stays_readable(string manifest)
+    public void Each_record_round_trips_through_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
         Assert.Equal(manifest, ToolsJournal.Format.ManifestOf(record));

@@ -15,7 +15,7 @@ public sealed class WebResearchTests : IDisposable
     [Theory]
     [InlineData("/w/api.php")]
     [InlineData("/search?language=en")]
-    public async Task The_best_pages_are_read_and_cited(string path)
+    public async Task Best_pages_are_read_and_cited(string path)
     {
         await using var site = await SiteAsync();
         var run = await RunAsync(new Uri(site.Urls.First() + path), "How do zebras sleep?");
@@ -27,7 +27,7 @@ public sealed class WebResearchTests : IDisposable
     }
 
     [Fact]
-    public async Task Nothing_found_scores_nothing()
+    public async Task Search_without_results_scores_zero()
     {
         await using var site = await SiteAsync();
         var run = await RunAsync(new Uri(site.Urls.First() + "/w/api.php"), "quagga");
@@ -36,7 +36,7 @@ public sealed class WebResearchTests : IDisposable
     }
 
     [Fact]
-    public async Task Results_in_private_networks_are_not_read()
+    public async Task Results_in_private_networks_are_not_fetched()
     {
         await using var inner = await SiteAsync();
         await using var search = await LoopbackSite.StartAsync(site =>
@@ -51,7 +51,7 @@ public sealed class WebResearchTests : IDisposable
     }
 
     [Fact]
-    public async Task Another_answer_than_a_searchs_is_told()
+    public async Task Unsupported_search_response_is_reported()
     {
         await using var site = await LoopbackSite.StartAsync(site => site.MapGet("/search", () => Results.Text("<html>", "text/html")));
         var run = await RunAsync(new Uri(site.Urls.First() + "/search"), "zebras");

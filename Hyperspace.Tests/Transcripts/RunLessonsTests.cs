@@ -6,17 +6,17 @@ namespace Hyperspace.Tests.Transcripts;
 public class RunLessonsTests
 {
     [Fact]
-    public void What_made_the_same_call_work_is_a_lesson() =>
+    public void Step_that_makes_a_failed_call_succeed_yields_a_lesson() =>
         Assert.Equal(
             ["When Write fails with \"File has not been read yet.\", call Read first."],
             RunLessons.Of([Step("Write", "a", "File has not been read yet.\nMore"), Step("Read", "a"), Step("Write", "a")])
         );
 
     [Fact]
-    public void Another_call_that_works_is_none() => Assert.Empty(RunLessons.Of([Step("Write", "a", "Disk full."), Step("Read", "a"), Step("Write", "b")]));
+    public void Success_of_a_different_call_yields_no_lesson() => Assert.Empty(RunLessons.Of([Step("Write", "a", "Disk full."), Step("Read", "a"), Step("Write", "b")]));
 
     [Fact]
-    public void A_command_that_works_after_an_edit_is_none() =>
+    public void Command_that_succeeds_after_an_edit_yields_no_lesson() =>
         Assert.Empty(RunLessons.Of([Step("Bash", "test", "1 failed"), Step("Edit", "a"), Step("Bash", "test")]));
 
     private static JsonObject Step(string name, string input, string? error = null) =>

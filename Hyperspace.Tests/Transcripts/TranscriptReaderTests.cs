@@ -34,7 +34,7 @@ public class TranscriptReaderTests
     private static readonly byte[] Codex = Sample("codex.jsonl");
 
     [Fact]
-    public void A_transcript_of_Claude_Code_gives_each_request_with_its_calls()
+    public void Claude_Code_transcript_yields_each_request_with_its_calls()
     {
         var transcript = TranscriptReader.Read(ClaudeCode);
 
@@ -47,7 +47,7 @@ public class TranscriptReaderTests
     }
 
     [Fact]
-    public void A_rollout_of_Codex_gives_each_request_with_its_calls()
+    public void Codex_rollout_yields_each_request_with_its_calls()
     {
         var run = Assert.Single(TranscriptReader.Read(Codex).Runs);
 
@@ -59,7 +59,7 @@ public class TranscriptReaderTests
     }
 
     [Fact]
-    public void A_trace_is_a_run_with_its_tool_spans_in_order()
+    public void Trace_yields_a_run_with_its_tool_spans_in_order()
     {
         foreach (var traces in new[] { Traces, Traces.Replace("\n", "", StringComparison.Ordinal) + "\n" })
         {
@@ -77,7 +77,7 @@ public class TranscriptReaderTests
     [InlineData("""{"type":"turn_aborted","reason":"interrupted"}""", 0)]
     [InlineData("""{"type":"user_message","message":"no, the other one"}""", 0.4)]
     [InlineData("""{"type":"user_message","message":"now the next one"}""", 0.9)]
-    public void The_reward_is_what_the_transcript_shows(string next, double reward)
+    public void Reward_is_derived_from_how_the_run_ended(string next, double reward)
     {
         var lines = string.Join(
             '\n',
@@ -98,7 +98,7 @@ public class TranscriptReaderTests
     }
 
     [Fact]
-    public void A_run_whose_end_is_not_written_yet_is_left_out()
+    public void Unfinished_run_is_skipped()
     {
         var lines = Encoding.UTF8.GetString(Codex).Split('\n');
         var untilItsLastCall = string.Join('\n', lines.TakeWhile(line => !line.Contains("AgentMessage", StringComparison.Ordinal)));
@@ -106,7 +106,7 @@ public class TranscriptReaderTests
     }
 
     [Fact]
-    public void What_is_recorded_tells_no_path_and_no_name()
+    public void Recorded_run_contains_no_paths_or_names()
     {
         foreach (var run in new[] { ClaudeCode, Codex }.SelectMany(file => TranscriptReader.Read(file).Runs))
         {
@@ -121,7 +121,7 @@ public class TranscriptReaderTests
     }
 
     [Fact]
-    public void Of_a_long_text_no_piece_of_a_name_is_left_at_the_cut()
+    public void Truncating_long_text_leaves_no_fragment_of_a_redacted_name()
     {
         var name = string.Concat(Enumerable.Repeat("acmebilling ", 2000));
         for (var before = 0; before < 40; before++)
@@ -136,10 +136,10 @@ public class TranscriptReaderTests
     }
 
     [Property(MaxTest = 300)]
-    public void Any_bytes_are_read(byte[] bytes) => Read(bytes);
+    public void Arbitrary_bytes_are_read_without_throwing(byte[] bytes) => Read(bytes);
 
     [Property(MaxTest = 300)]
-    public void Any_damage_to_a_transcript_is_survived(ushort at, ushort from, byte length, byte with)
+    public void Corrupted_transcript_is_read_without_throwing(ushort at, ushort from, byte length, byte with)
     {
         foreach (var file in new[] { ClaudeCode, Codex, Encoding.UTF8.GetBytes(Traces) })
         {

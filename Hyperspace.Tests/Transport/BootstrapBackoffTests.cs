@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Transport;
 public class BootstrapBackoffTests
 {
     [Fact]
-    public void Pauses_double_up_to_a_minute_and_start_over_once_all_are_connected()
+    public void Delay_doubles_up_to_one_minute_and_resets_when_all_peers_are_connected()
     {
         var backoff = BootstrapBackoff.Start;
         var pauses = new List<double>();

@@ -15,7 +15,7 @@ public class ConnectionGuardianTests : PatientTestKit
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Peers_are_dialled_listed_and_closed_and_subscribers_hear_of_it()
+    public async Task Peers_are_dialed_listed_and_disconnected_and_subscribers_are_notified()
     {
         await using var here = await TestSwitch.StartAsync();
         await using var there = await TestSwitch.StartAsync();
@@ -39,7 +39,7 @@ public class ConnectionGuardianTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_restarted_actor_tells_its_subscribers_who_is_connected_and_closes_nothing()
+    public async Task Restarted_actor_reports_connected_peers_to_subscribers_and_keeps_connections_open()
     {
         await using var here = await TestSwitch.StartAsync();
         await using var there = await TestSwitch.StartAsync();
@@ -61,7 +61,7 @@ public class ConnectionGuardianTests : PatientTestKit
     [Theory]
     [InlineData("nonsense", ErrorCodes.InvalidParams)]
     [InlineData("/ip4/127.0.0.1/tcp/1", ErrorCodes.PeerUnreachable)]
-    public async Task A_dial_that_fails_is_a_reply(string address, string code)
+    public async Task Failed_dial_returns_a_refusal(string address, string code)
     {
         await using var here = await TestSwitch.StartAsync();
         Connections(here.Switch).Tell(new ConnectionCommands.Dial(address));
@@ -69,7 +69,7 @@ public class ConnectionGuardianTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Dials_beyond_the_limit_are_refused_at_once_and_a_crash_answers_those_that_run()
+    public async Task Dials_over_the_limit_are_rejected_immediately_and_a_crash_fails_pending_dials()
     {
         var network = new StuckSwitch();
         var connections = Connections(network);
@@ -93,7 +93,7 @@ public class ConnectionGuardianTests : PatientTestKit
     }
 
     [Fact]
-    public async Task However_fast_peers_come_and_go_a_subscriber_ends_up_knowing_who_is_there()
+    public async Task Subscriber_converges_on_the_connected_peers_under_rapid_churn()
     {
         await using var here = await TestSwitch.StartAsync();
         var connections = Connections(here.Switch);

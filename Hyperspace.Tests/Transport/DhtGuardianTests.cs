@@ -21,7 +21,7 @@ public class DhtGuardianTests : PatientTestKit
     private static readonly byte[] Multihash = [0x12, 0x20, .. SHA256.HashData("content"u8)];
 
     [Fact]
-    public async Task Records_providers_and_peers_are_put_and_found_through_the_actor()
+    public async Task Records_providers_and_peers_are_stored_and_found_through_the_actor()
     {
         await using var pair = await Pair.StartAsync();
         var dht = Dht(pair.Routing);
@@ -40,7 +40,7 @@ public class DhtGuardianTests : PatientTestKit
     }
 
     [Fact]
-    public async Task What_is_provided_and_stored_outlives_the_actor()
+    public async Task Provider_records_and_values_survive_an_actor_restart()
     {
         await using var pair = await Pair.StartAsync();
         var dht = Dht(pair.Routing);
@@ -63,7 +63,7 @@ public class DhtGuardianTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Queries_beyond_the_limit_are_refused_at_once_and_a_crash_answers_those_that_run()
+    public async Task Queries_over_the_limit_are_rejected_immediately_and_a_crash_fails_pending_queries()
     {
         var dht = Dht(new StuckRouting());
         var taken = TransportLimits.DhtQueries + TransportLimits.WaitingDhtQueries;
@@ -85,7 +85,7 @@ public class DhtGuardianTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_failing_query_is_a_reply_and_the_actor_lives_on()
+    public async Task Failed_query_returns_a_refusal_and_the_actor_keeps_running()
     {
         await using var pair = await Pair.StartAsync();
         var dht = Dht(pair.Routing);

@@ -11,7 +11,7 @@ namespace Hyperspace.Tests.Transport;
 public class GossipGuardianTests : PatientTestKit
 {
     [Fact]
-    public async Task A_stopped_gossip_actor_is_made_anew_with_its_subscriptions()
+    public async Task Stopped_gossip_actor_is_recreated_with_its_subscriptions()
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());
@@ -32,7 +32,7 @@ public class GossipGuardianTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Subscriptions_of_a_stopped_subscriber_are_forgotten()
+    public async Task Subscriptions_of_a_stopped_subscriber_are_removed()
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());
@@ -47,7 +47,7 @@ public class GossipGuardianTests : PatientTestKit
     [Theory]
     [InlineData(0)]
     [InlineData(257)]
-    public async Task A_topic_without_a_proper_name_is_refused(int length)
+    public async Task Empty_or_overlong_topic_name_is_rejected(int length)
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());

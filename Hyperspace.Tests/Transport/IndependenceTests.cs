@@ -21,7 +21,7 @@ public class IndependenceTests : PatientTestKit
     [InlineData("connections")]
     [InlineData("gossip")]
     [InlineData("dht")]
-    public async Task Streams_calls_and_subscriptions_outlive_any_transport_actor(string victim)
+    public async Task Streams_calls_and_subscriptions_survive_the_crash_of_any_transport_actor(string victim)
     {
         await using var here = await TestSwitch.StartAsync();
         await using var there = await TestSwitch.StartAsync();

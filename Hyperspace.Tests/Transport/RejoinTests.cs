@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Transport;
 public class RejoinTests
 {
     [ThoroughFact]
-    public async Task A_restarted_peer_finds_those_it_knew_without_bootstrap_addresses()
+    public async Task Restarted_peer_reconnects_to_saved_peers_without_bootstrap_addresses()
     {
         await using var friend = await TestSwitch.StartAsync();
         var directory = Directory.CreateTempSubdirectory("hyperspace-rejoin-");
@@ -29,7 +29,7 @@ public class RejoinTests
     }
 
     [ThoroughFact]
-    public async Task A_peer_that_lost_its_last_connection_dials_those_it_knows_though_it_was_never_told_a_bootstrap_peer()
+    public async Task Peer_that_loses_its_last_connection_redials_known_peers_without_bootstrap_addresses()
     {
         await using var friend = await TestSwitch.StartAsync();
         var directory = Directory.CreateTempSubdirectory("hyperspace-rejoin-");

@@ -12,7 +12,7 @@ public class RememberedPeersTests
     private static readonly IReadOnlySet<PeerId> Somebody = new HashSet<PeerId> { Address(9).PeerId! };
 
     [Fact]
-    public void What_is_written_is_read_again_and_the_latest_come_first()
+    public void Saved_peers_round_trip_with_the_most_recent_first()
     {
         var (a, b) = (Address(1), Address(2));
         var peers = RememberedPeers.None.Connected([a]).Connected([b]);
@@ -21,7 +21,7 @@ public class RememberedPeersTests
     }
 
     [Fact]
-    public void Only_the_latest_32_are_kept_each_with_its_latest_address()
+    public void Only_the_32_most_recent_peers_are_retained_with_their_latest_address()
     {
         var many = Enumerable.Range(1, RememberedPeers.Max + 8).Select(Address).ToList();
         var peers = many.Aggregate(RememberedPeers.None, (known, address) => known.Connected([address]));
@@ -33,7 +33,7 @@ public class RememberedPeersTests
     }
 
     [Fact]
-    public void Damaged_lines_are_passed_over()
+    public void Malformed_lines_are_skipped()
     {
         var good = Address(1);
         var text = $"rubbish\n{new string('x', 4000)}\n/ip4/127.0.0.1/tcp/4001\n{good}\n\0\uFFFD\n{good}\r\n/ip4/1.2.3.4/tcp/1/p2p/nobody";
@@ -41,11 +41,11 @@ public class RememberedPeersTests
     }
 
     [Property]
-    public void Any_text_is_read_without_an_error_and_within_bounds(string?[] lines) =>
+    public void Arbitrary_text_is_parsed_without_throwing_and_within_the_limit(string?[] lines) =>
         Assert.InRange(RememberedPeers.Parse(string.Join('\n', lines)).Addresses.Count(), 0, RememberedPeers.Max);
 
     [Fact]
-    public void One_that_cannot_be_dialled_is_left_in_peace_and_forgotten_only_if_others_are_reached()
+    public void Unreachable_peer_is_no_longer_dialed_and_is_removed_only_when_another_is_reached()
     {
         var (gone, other) = (Address(1), Address(2));
         var peers = RememberedPeers.Parse(gone.ToString());
@@ -61,7 +61,7 @@ public class RememberedPeersTests
     }
 
     [Fact]
-    public void Those_that_are_connected_or_were_reached_are_not_dialled()
+    public void Connected_or_previously_reached_peers_are_not_dialed()
     {
         var (a, b) = (Address(1), Address(2));
         var peers = RememberedPeers.Parse($"{a}\n{b}");
@@ -70,7 +70,7 @@ public class RememberedPeersTests
     }
 
     [Fact]
-    public void Who_lost_everybody_dials_all_that_it_remembers_however_often_they_failed()
+    public void Peer_without_connections_dials_all_saved_peers_regardless_of_failures()
     {
         var (a, b) = (Address(1), Address(2));
         var peers = Enumerable

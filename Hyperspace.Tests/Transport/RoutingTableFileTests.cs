@@ -11,7 +11,7 @@ public sealed class RoutingTableFileTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task A_restarted_peer_rejoins_the_dht_without_bootstrap_peers()
+    public async Task Restarted_peer_rejoins_the_dht_without_bootstrap_peers()
     {
         await using var friend = await TestSwitch.StartAsync();
         await using var theirs = new KademliaService(friend.Switch);
@@ -29,7 +29,7 @@ public sealed class RoutingTableFileTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_saved_is_read_back_and_a_file_that_is_too_long_is_cut()
+    public async Task Saved_table_is_loaded_and_an_oversized_file_is_truncated()
     {
         var file = new RoutingTableFile(_directory);
         Assert.Null(await file.LoadAsync(default));

@@ -30,7 +30,7 @@ public class SlowReaderTests : PatientTestKit
     [Theory]
     [InlineData(1)]
     [InlineData(16)]
-    public async Task A_gigabyte_offered_to_a_peer_that_never_reads_waits_with_its_writer(int streams)
+    public async Task Writing_a_gigabyte_to_a_peer_that_never_reads_blocks_the_writer(int streams)
     {
         await using var here = await TestSwitch.StartAsync();
         await using var there = await TestSwitch.StartAsync();
@@ -62,7 +62,7 @@ public class SlowReaderTests : PatientTestKit
     }
 
     [ThoroughFact]
-    public async Task Gossip_for_a_subscriber_that_never_reads_is_dropped_and_counted_and_others_get_all()
+    public async Task Gossip_to_a_peer_that_never_reads_is_dropped_and_counted_while_others_receive_all()
     {
         const int Messages = 1024;
         const int Size = 256 * 1024;
@@ -112,7 +112,7 @@ public class SlowReaderTests : PatientTestKit
     }
 
     [Fact]
-    public async Task An_actor_that_does_not_read_its_gossip_loses_some_of_it_and_the_others_none()
+    public async Task Blocked_subscriber_actor_loses_gossip_while_other_subscribers_lose_none()
     {
         const int Messages = TransportLimits.WaitingMessages + 2048;
         await using var here = await TestSwitch.StartAsync();

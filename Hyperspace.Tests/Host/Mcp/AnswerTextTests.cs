@@ -17,7 +17,7 @@ public class AnswerTextTests
 
     [Theory]
     [MemberData(nameof(Texts))]
-    public void Each_part_has_fewer_tokens_than_clients_refuse_and_together_they_are_the_text(string kind, string text)
+    public void Parts_stay_within_the_client_token_limit_and_concatenate_to_the_original(string kind, string text)
     {
         var whole = string.Concat(Enumerable.Repeat(text, 200_000 / text.Length));
         var parts = AnswerText.Parts(whole);

@@ -18,7 +18,7 @@ public class CallToolTests
     [InlineData("PRICE_CHANGED", true)]
     [InlineData("ALREADY_SERVED", false)]
     [InlineData("CONFLICT", false)]
-    public async Task After_a_refusal_the_same_call_has_the_same_key_unless_that_gives_no_answer_any_more(string code, bool isSame)
+    public async Task Retry_after_a_refusal_reuses_the_key_unless_the_key_can_no_longer_return_a_result(string code, bool isSame)
     {
         var api = new ScriptedApi(new HyperspaceException("No.", code), Result(ok: true, cost: 0));
         await Assert.ThrowsAsync<HyperspaceException>(() => CallAsync(api));
@@ -30,7 +30,7 @@ public class CallToolTests
     [InlineData(true, 0.01, false)]
     [InlineData(false, 0, false)]
     [InlineData(false, 0.01, true)]
-    public async Task What_was_paid_and_gave_no_result_is_asked_for_once_more(bool ok, decimal cost, bool isSame)
+    public async Task Paid_call_without_a_result_is_retried_once_with_the_same_key(bool ok, decimal cost, bool isSame)
     {
         var result = Result(ok, cost);
         var api = new ScriptedApi(result, result, result);

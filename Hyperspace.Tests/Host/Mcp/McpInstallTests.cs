@@ -10,7 +10,7 @@ public sealed class McpInstallTests : IDisposable
     public void Dispose() => _home.Delete(recursive: true);
 
     [Fact]
-    public async Task What_a_client_has_stays_and_the_server_is_added_once()
+    public async Task Install_preserves_the_existing_configuration_and_adds_the_server_once()
     {
         var file = Path.Combine(_home.FullName, ".claude.json");
         await File.WriteAllTextAsync(file, """{"theme":"dark","mcpServers":{"other":{"command":"x"}}}""");
@@ -27,7 +27,7 @@ public sealed class McpInstallTests : IDisposable
     [Theory]
     [InlineData("cursr", 2, "Did you mean 'cursor'?")]
     [InlineData("cursor", 1, "Pass --yes")]
-    public async Task Nothing_is_written_for_a_wrong_name_or_without_a_yes(string client, int exitCode, string words)
+    public async Task Nothing_is_written_for_an_unknown_client_or_without_confirmation(string client, int exitCode, string words)
     {
         var told = await RunAsync(client);
         Assert.Equal(exitCode, told.ExitCode);
@@ -39,7 +39,7 @@ public sealed class McpInstallTests : IDisposable
     [InlineData("claude", ".claude.json", "mcpServers")]
     [InlineData("cursor", ".cursor/mcp.json", "mcpServers")]
     [InlineData("vscode", ".config/Code/User/mcp.json", "servers")]
-    public async Task A_client_without_a_configuration_gets_one(string client, string file, string member)
+    public async Task Install_creates_a_missing_configuration_file(string client, string file, string member)
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The configuration paths are different on other operating systems.");
         var told = await RunAsync(client, "--yes");
@@ -50,7 +50,7 @@ public sealed class McpInstallTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_with_comments_is_left_alone()
+    public async Task Configuration_file_with_comments_is_not_modified()
     {
         var file = Path.Combine(_home.FullName, ".cursor", "mcp.json");
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);

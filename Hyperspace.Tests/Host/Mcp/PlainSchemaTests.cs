@@ -17,6 +17,6 @@ public class PlainSchemaTests
     )]
     [InlineData("""{"type":"object","properties":{"type":{"type":"string"}}}""", """{"type":"object","properties":{"type":{"type":"string"}}}""")]
     [InlineData("""{"type":"object","properties":{"any":true,"b":{"type":"string"}}}""", """{"type":"object","properties":{"any":{},"b":{"type":"string"}}}""")]
-    public void Unions_and_alternatives_at_the_top_are_gone(string? schema, string plain) =>
+    public void Union_types_and_top_level_alternatives_are_removed(string? schema, string plain) =>
         Assert.Equal(plain, PlainSchema.Of(schema is null ? null : JsonElement.Parse(schema)).ToJsonString());
 }

@@ -36,7 +36,7 @@ public sealed class StdioFrontTests(PaidPeerFixture seller) : IClassFixture<Paid
     }
 
     [ThoroughFact]
-    public async Task It_greets_at_once_starts_a_peer_and_goes_on_after_the_peer_was_killed()
+    public async Task Proxy_initializes_immediately_starts_a_peer_and_restarts_it_after_a_kill()
     {
         Assert.Equal("2025-11-25", (await AskAsync("initialize", new() { ["protocolVersion"] = "2025-11-25" }))["protocolVersion"]!.ToString());
         Assert.False(File.Exists(Path.Combine(_directory.FullName, PeerLocation.UrlFileName)), "The initialize response waited for the peer to start.");
@@ -57,7 +57,7 @@ public sealed class StdioFrontTests(PaidPeerFixture seller) : IClassFixture<Paid
     }
 
     [ThoroughFact]
-    public async Task A_paid_call_gets_its_answer_though_the_peer_is_killed_in_the_middle()
+    public async Task Paid_call_returns_its_result_when_the_peer_is_killed_during_the_call()
     {
         await seller.RegisterAsync("slow", 0.01m);
         await AskAsync("initialize", new() { ["protocolVersion"] = "2025-11-25" });

@@ -10,7 +10,7 @@ public class InputLinesTests
     private const int Max = 8;
 
     [Property]
-    public Property Lines_are_what_stands_between_newlines_however_the_bytes_come(NonEmptyArray<byte> bytes, PositiveInt piece)
+    public Property Input_is_split_at_newlines_regardless_of_chunk_size(NonEmptyArray<byte> bytes, PositiveInt piece)
     {
         // Use a small alphabet so that newlines are frequent.
         var input = bytes.Get.Select(b => (byte)(b % 4 == 0 ? '\n' : 'a' + (b % 4))).ToArray();

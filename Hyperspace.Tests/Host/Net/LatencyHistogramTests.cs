@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Host.Net;
 public class LatencyHistogramTests
 {
     [Fact]
-    public void Percentiles_are_right_to_one_percent()
+    public void Percentiles_are_accurate_to_one_percent()
     {
         var histogram = new LatencyHistogram();
         Assert.Null(histogram.Percentile(0.5));
@@ -20,7 +20,7 @@ public class LatencyHistogramTests
     }
 
     [Fact]
-    public void What_is_out_of_range_counts_at_its_ends()
+    public void Out_of_range_values_are_clamped()
     {
         var histogram = new LatencyHistogram();
         histogram.Add(0);

@@ -25,7 +25,7 @@ public sealed class NetCommandsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Pings_echoes_and_perf_are_measured()
+    public async Task Ping_echo_and_perf_return_timings()
     {
         var peer = $"{_two.PeerId}";
         var ping = await _one.CallAsync("ping", new { peer, count = 3 });
@@ -55,7 +55,7 @@ public sealed class NetCommandsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Messages_come_as_events_as_text_as_base64_or_as_a_digest()
+    public async Task Messages_are_emitted_as_events_with_text_base64_or_a_digest()
     {
         await JoinAsync("news");
         await _one.CallAsync("publish", new { topic = "news", data = "grüß \"euch\"" });
@@ -79,7 +79,7 @@ public sealed class NetCommandsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_quiet_subscription_counts_and_a_long_publish_holds_nothing_up()
+    public async Task Quiet_subscription_counts_messages_and_a_long_publish_does_not_block_other_commands()
     {
         await JoinAsync("load", quiet: true);
         var publishing = _one.CallAsync(
@@ -127,7 +127,7 @@ public sealed class NetCommandsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Peers_scores_and_streams_are_told_and_a_peer_is_closed()
+    public async Task Peers_score_and_stream_describe_a_connection_and_close_disconnects_it()
     {
         await Eventually.TrueAsync(async () => (await PeersAsync()).GetProperty("agent").GetString() is not null);
         var peer = await PeersAsync();

@@ -12,7 +12,7 @@ public class NetSessionTests
     private const string PeerOfSeedZero = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 
     [Fact]
-    public async Task The_first_line_tells_who_listens_where_and_the_end_of_the_input_ends_it_well()
+    public async Task First_line_reports_the_peer_id_and_addresses_and_end_of_input_exits_cleanly()
     {
         using var process = Cli.Start(null, "net", "--listen", "/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/tcp/0", "--seed", "0");
         var line = JsonSerializer.Deserialize<JsonElement>((await process.StandardOutput.ReadLineAsync())!);
@@ -25,7 +25,7 @@ public class NetSessionTests
     }
 
     [Fact]
-    public async Task A_command_that_is_under_way_when_the_input_ends_is_still_answered()
+    public async Task In_flight_command_completes_after_the_input_ends()
     {
         using var process = Cli.Start(null, "net");
         await process.StandardInput.WriteLineAsync("""{"id":"p","cmd":"publish","topic":"t","size":10,"count":20,"rate":40}""");
@@ -56,7 +56,7 @@ public class NetSessionTests
     [InlineData("""{"id":7,"cmd":"unsubscribe","topic":"t"}""", "7", "not subscribed to")]
     [InlineData("""{"id":7,"cmd":"dht.put","key":"no-namespace","value":"1"}""", "7", "namespace")]
     [InlineData("""{"id":7,"cmd":"dht.provide","keyBase64":"AAAA"}""", "7", "34 bytes")]
-    public async Task A_line_that_cannot_be_meant_is_answered_with_a_sentence(string line, string? id, string said)
+    public async Task Invalid_command_line_returns_a_descriptive_error(string line, string? id, string said)
     {
         using var output = new MemoryStream();
         await RunAsync(line + "\n", output);
@@ -67,7 +67,7 @@ public class NetSessionTests
     }
 
     [Fact]
-    public async Task A_line_that_is_too_long_is_skipped_and_the_next_one_is_answered()
+    public async Task Oversized_line_is_skipped_and_the_next_line_is_processed()
     {
         using var output = new MemoryStream();
         await RunAsync(new string('x', NetSession.MaxLine + 1) + "\n{\"id\":1,\"cmd\":\"peers\"}\n{\"id\":2,\"cmd\":\"quit\"}", output);
@@ -78,7 +78,7 @@ public class NetSessionTests
     }
 
     [SkippableFact]
-    public async Task No_akka_is_loaded()
+    public async Task Net_command_does_not_load_Akka()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "This test reads the loaded assemblies from /proc.");
         await using var peer = await NetProcess.StartAsync();
@@ -91,7 +91,7 @@ public class NetSessionTests
     }
 
     [Fact]
-    public async Task An_address_in_use_is_reported_in_a_sentence()
+    public async Task Address_in_use_is_reported_without_a_stack_trace()
     {
         await using var other = await NetProcess.StartAsync();
         var result = await Cli.RunAsync(null, "net", "--listen", $"{other.Addresses[0].WithoutPeer()}", "--json");

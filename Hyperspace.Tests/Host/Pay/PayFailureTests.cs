@@ -25,7 +25,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     [InlineData(ErrorCodes.ToolFailed, HttpStatusCode.BadGateway)]
     [InlineData(ErrorCodes.TooLarge, HttpStatusCode.BadGateway)]
     [InlineData(ErrorCodes.Timeout, HttpStatusCode.GatewayTimeout)]
-    public async Task A_failed_call_is_not_charged_whichever_wire_paid(string code, HttpStatusCode status)
+    public async Task Failed_call_is_not_charged_over_MPP_or_x402(string code, HttpStatusCode status)
     {
         _shop.Echo.Answer = ToolRun.Failure(code, "no", "what it said");
         using var asked = await _shop.PostAsync();
@@ -55,7 +55,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_defect_of_the_runner_is_not_charged_either()
+    public async Task Call_is_not_charged_when_the_runner_throws()
     {
         _shop.Echo.Defect = new InvalidOperationException("a defect");
         using var asked = await _shop.PostAsync();
@@ -65,7 +65,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_failure_the_same_idempotency_key_may_be_paid_anew()
+    public async Task Idempotency_key_of_a_failed_call_can_be_reused_with_a_new_payment()
     {
         _shop.Echo.Answer = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
         using var asked = await _shop.PostAsync();
@@ -88,7 +88,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Provoked_failures_at_pay_buy_no_free_work()
+    public async Task Failed_calls_over_the_refund_limit_are_charged()
     {
         _shop.Echo.Answer = ToolRun.Failure(ErrorCodes.ToolFailed, "no");
         var statuses = new List<HttpStatusCode>();
@@ -107,7 +107,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_peer_may_keep_the_price_of_failed_calls()
+    public async Task Failed_call_is_charged_when_refunds_are_disabled()
     {
         await using var strict = await PayShop.StartAsync(refunds: false);
         strict.Echo.Answer = ToolRun.Failure(ErrorCodes.ToolFailed, "no");

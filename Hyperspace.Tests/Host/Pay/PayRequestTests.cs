@@ -21,7 +21,7 @@ public sealed class PayRequestTests : IAsyncLifetime
     [InlineData("ids=1&ids=2&tags=1", """{"ids":[1,2],"tags":["1"]}""")]
     [InlineData("text=5&limit=10&level=2", """{"text":"5","limit":10,"level":2}""")]
     [InlineData("text=a%20b%2Bc&count=1&count=2", """{"text":"a b+c","count":2}""")]
-    public async Task Parameters_in_a_query_are_what_the_schema_wants(string query, string parameters)
+    public async Task Query_parameters_are_converted_to_the_schema_types(string query, string parameters)
     {
         using var asked = await _shop.Client.GetAsync(_shop.Url("typed?" + query));
         Assert.Equal(HttpStatusCode.PaymentRequired, asked.StatusCode);
@@ -37,7 +37,7 @@ public sealed class PayRequestTests : IAsyncLifetime
     [InlineData("count=05", "/count must be integer, not string")]
     [InlineData("ids=1&ids=x", "/ids/1 must be integer, not string")]
     [InlineData("deep=yes", "/deep must be boolean, not string")]
-    public async Task Text_that_is_no_number_is_refused_in_words(string query, string words)
+    public async Task Query_value_of_the_wrong_type_is_rejected_with_a_descriptive_error(string query, string words)
     {
         using var response = await _shop.Client.GetAsync(_shop.Url("typed?" + query));
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
@@ -50,7 +50,7 @@ public sealed class PayRequestTests : IAsyncLifetime
     [InlineData("echo?text=%ED%A0%80", null)]
     [InlineData("echo?text=%FF", null)]
     [InlineData("echo?%ED%A0%80=x", """{"text":"x"}""")]
-    public async Task Half_a_surrogate_pair_is_a_bad_request(string tool, string? body)
+    public async Task Unpaired_surrogate_in_the_parameters_is_a_bad_request(string tool, string? body)
     {
         using var response = body is null ? await _shop.Client.GetAsync(_shop.Url(tool)) : await _shop.PostAsync(tool, body);
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
@@ -60,7 +60,7 @@ public sealed class PayRequestTests : IAsyncLifetime
     [InlineData("""{"challenge":{"id":"\ud800","realm":"","method":"","intent":"","request":""},"payload":{}}""")]
     [InlineData("""{"x402Version":2,"accepted":{"scheme":"\ud800"},"payload":{}}""")]
     [InlineData("""{"x402Version":1,"scheme":"\ud800","network":"\ud800","payload":{}}""")]
-    public async Task Half_a_surrogate_pair_pays_nothing(string credential)
+    public async Task Credential_with_an_unpaired_surrogate_is_rejected_as_malformed(string credential)
     {
         var bytes = Encoding.UTF8.GetBytes(credential);
         foreach (
@@ -81,7 +81,7 @@ public sealed class PayRequestTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_page_of_any_origin_may_ask_pay_and_read_the_receipt()
+    public async Task Cors_allows_any_origin_to_pay_and_read_the_receipt()
     {
         using var preflight = new HttpRequestMessage(HttpMethod.Options, _shop.Url());
         preflight.Headers.Add("Origin", "https://app.example");

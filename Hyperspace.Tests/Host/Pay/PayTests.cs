@@ -25,7 +25,7 @@ public sealed class PayTests : IAsyncLifetime
     public async Task DisposeAsync() => await _shop.DisposeAsync();
 
     [Fact]
-    public async Task One_402_carries_both_wires()
+    public async Task Single_402_response_offers_both_MPP_and_x402()
     {
         using var response = await _shop.PostAsync();
         Assert.Equal(HttpStatusCode.PaymentRequired, response.StatusCode);
@@ -43,7 +43,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_picture_is_sold_whole_and_comes_again_for_the_same_payment()
+    public async Task Image_result_is_returned_in_full_and_replayed_for_the_same_payment()
     {
         var picture = new byte[2 * 1024 * 1024];
         _shop.Echo.Answer = ToolRun.Success("[image]", blocks: [ContentBlocks.Of(picture, "image/png")]);
@@ -64,7 +64,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Either_wire_pays_and_gets_its_receipt()
+    public async Task MPP_and_x402_payments_each_return_a_receipt()
     {
         using var asked = await _shop.PostAsync();
         using var mpp = await _shop.PostAsync(mpp: _payer.Mpp(asked.Challenge()));
@@ -88,7 +88,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task Ten_thousand_challenges_are_all_distinct()
+    public async Task Ten_thousand_challenges_have_distinct_ids()
     {
         var ids = new ConcurrentBag<string>();
         await Parallel.ForEachAsync(Enumerable.Range(0, 10_000), new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (_, _) =>
@@ -102,7 +102,7 @@ public sealed class PayTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_credential_buys_one_run_and_its_answer_however_often_it_is_offered(bool x402)
+    public async Task Replayed_credential_returns_the_same_response_and_is_charged_once(bool x402)
     {
         using var asked = await _shop.PostAsync();
         var credential = x402 ? _payer.X402(asked.Required(), DateTimeOffset.UtcNow) : _payer.Mpp(asked.Challenge());
@@ -125,7 +125,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_served_while_the_journal_failed_is_charged_all_the_same()
+    public async Task Call_served_during_a_journal_failure_is_still_charged()
     {
         using var asked = await _shop.PostAsync();
         var gate = _shop.Echo.Gate = new TaskCompletionSource();
@@ -144,7 +144,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_payment_that_the_chain_shows_gets_nobody_its_answer()
+    public async Task Credential_that_is_public_on_chain_needs_the_idempotency_key_to_get_the_response()
     {
         using var asked = await _shop.PostAsync();
         var (open, keyed) = (_payer.X402(asked.Required(), DateTimeOffset.UtcNow), _payer.X402(asked.Required(), DateTimeOffset.UtcNow));
@@ -156,7 +156,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_credential_is_of_one_route_and_one_body()
+    public async Task Credential_is_bound_to_its_route_and_body()
     {
         using var asked = await _shop.PostAsync();
         var (mpp, x402) = (_payer.Mpp(asked.Challenge()), _payer.X402(asked.Required(), DateTimeOffset.UtcNow));
@@ -170,7 +170,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_same_idempotency_key_gives_the_same_body_for_one_charge()
+    public async Task Same_idempotency_key_returns_the_same_body_for_one_charge()
     {
         using var asked = await _shop.PostAsync();
         var gate = _shop.Echo.Gate = new TaskCompletionSource();
@@ -197,7 +197,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_that_goes_away_does_not_stop_what_it_paid_for()
+    public async Task Paid_call_continues_after_the_client_disconnects()
     {
         using var asked = await _shop.PostAsync();
         var credential = _payer.Mpp(asked.Challenge());
@@ -219,7 +219,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_cannot_be_served_is_refused_before_money_is_asked_for()
+    public async Task Request_that_cannot_be_served_is_rejected_before_payment()
     {
         Assert.Equal(HttpStatusCode.NotFound, (await _shop.PostAsync("nothing")).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await _shop.PostAsync("free")).StatusCode);
@@ -239,7 +239,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Money_that_is_not_there_buys_nothing()
+    public async Task Tool_does_not_run_when_the_balance_is_insufficient_or_unknown()
     {
         _shop.Chain.Balance = 999;
         using var asked = await _shop.PostAsync();
@@ -254,7 +254,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_request_is_paid_once()
+    public async Task Request_with_two_payments_is_rejected()
     {
         using var asked = await _shop.PostAsync();
         using var both = await _shop.PostAsync(mpp: _payer.Mpp(asked.Challenge()), x402: _payer.X402(asked.Required(), DateTimeOffset.UtcNow));
@@ -263,7 +263,7 @@ public sealed class PayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_address_cannot_hold_up_the_others()
+    public async Task Requests_from_one_address_are_rate_limited()
     {
         await using var strict = await PayShop.StartAsync(o => o with { RequestsPerSecond = 1 });
         var statuses = new List<HttpStatusCode>();

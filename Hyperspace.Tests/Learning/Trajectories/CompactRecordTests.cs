@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Learning.Trajectories;
 public class CompactRecordTests
 {
     [Property(MaxTest = 60)]
-    public void The_record_of_any_run_fits_keeps_the_rules_and_names_the_whole(int seed)
+    public void Compact_record_of_any_run_fits_the_limit_is_valid_and_references_its_body(int seed)
     {
         var run = Random(new Random(seed));
         var before = run.Clone();
@@ -35,7 +35,7 @@ public class CompactRecordTests
     }
 
     [Fact]
-    public void A_run_at_the_limit_stays_whole_and_one_byte_more_is_shortened()
+    public void Run_at_the_size_limit_is_unchanged_and_a_larger_run_is_truncated()
     {
         var run = new Trajectory
         {
@@ -60,7 +60,7 @@ public class CompactRecordTests
     [InlineData("😀😀", 6, "…")]
     [InlineData("abc", 2, "")]
     [InlineData("", 0, "")]
-    public void A_head_ends_between_characters(string text, int max, string head) => Assert.Equal(head, CompactRecord.Head(text, max));
+    public void Truncation_does_not_split_characters(string text, int max, string head) => Assert.Equal(head, CompactRecord.Head(text, max));
 
     [Theory]
     [InlineData("reward")]
@@ -68,7 +68,7 @@ public class CompactRecordTests
     [InlineData("steps")]
     [InlineData("rules")]
     [InlineData("noise")]
-    public void A_whole_that_contradicts_its_record_is_refused(string what)
+    public void Body_that_contradicts_its_record_is_rejected(string what)
     {
         var run = new Trajectory
         {

@@ -10,7 +10,7 @@ public class ExperienceLoadTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task What_is_read_after_a_restart_is_what_was_kept_before(int seed)
+    public async Task Runs_loaded_after_a_restart_match_the_previous_working_set(int seed)
     {
         var limits = new TrajectoryLimits(Runs: 6, Failures: 3, LargeRuns: 2, LargeFailures: 1, SmallBytes: 400)
         {

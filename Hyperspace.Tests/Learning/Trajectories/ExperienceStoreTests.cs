@@ -19,7 +19,7 @@ public sealed class ExperienceStoreTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task What_was_kept_is_there_after_a_restart_and_only_for_its_owner()
+    public async Task Stored_run_survives_a_restart_in_files_readable_only_by_the_owner()
     {
         var run = Runs.Sealed(2, 1.0, "yamux", 1);
         await using (var store = Open())
@@ -44,7 +44,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_recorded_run_is_unfinished_over_restarts_and_gives_way_to_nothing_until_it_is_finished()
+    public async Task Unfinished_run_survives_restarts_and_is_not_evicted_until_it_is_finished()
     {
         var (first, second) = (Runs.Sealed(1, 0.0, "worst"), Runs.Sealed(1, 0.1, "second"));
         var limits = new ExperienceLimits { RecordsPerTaskType = 16 };
@@ -79,7 +79,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task How_often_a_goal_was_tried_is_known_after_its_runs_gave_way()
+    public async Task Attempt_count_of_a_goal_survives_the_eviction_of_its_runs()
     {
         var tried = Enumerable
             .Range(1, 40)
@@ -116,7 +116,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task An_unfinished_run_of_a_file_without_sessions_goes_on()
+    public async Task Unfinished_run_is_loaded_from_a_legacy_file_without_a_session_column()
     {
         var run = Runs.Sealed(1, 1.0, "yamux");
         await using (var store = Open())
@@ -138,7 +138,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_loaded_gives_the_state_that_all_runs_give()
+    public async Task Loaded_subset_produces_the_same_state_as_all_runs()
     {
         var small = new TrajectoryLimits(Runs: 6, Failures: 3, LargeRuns: 2, LargeFailures: 1, SmallBytes: 400);
         var runs = Enumerable
@@ -156,7 +156,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_flood_displaces_only_its_own_and_never_this_peers_runs()
+    public async Task Flooding_author_evicts_only_its_own_runs()
     {
         await using var store = Open(new ExperienceLimits { RecordsPerTaskType = 32, RecordsPerAuthor = 24 });
         var own = Runs.Sealed(1, 0.1, "mine");
@@ -174,7 +174,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Strangers_without_number_leave_half_of_the_room_to_authors_whose_word_counts_here()
+    public async Task Half_of_the_quota_is_reserved_for_trusted_authors()
     {
         var proven = Runs.Author(2).PeerId.ToString();
         await using var store = new ExperienceStore(_directory, Self, new ExperienceLimits { RecordsPerTaskType = 4 }, NullLogger.Instance, author =>
@@ -192,7 +192,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task The_task_type_with_most_runs_gives_way_when_all_are_too_many()
+    public async Task Task_type_with_the_most_runs_is_evicted_from_at_the_total_limit()
     {
         await using var store = Open(new ExperienceLimits { Records = 64 });
         for (var batch = 0; batch < 10; batch++)
@@ -208,7 +208,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Neighbours_are_told_of_as_many_own_runs_as_they_keep_of_one_author()
+    public async Task Local_runs_advertised_to_neighbors_are_capped_at_the_per_author_limit()
     {
         await using var store = Open(new ExperienceLimits { RecordsPerAuthor = 8 });
         var runs = Enumerable.Range(0, 30).Select(i => Runs.Sealed(1, i / 30.0, $"goal {i}", i)).ToList();
@@ -219,7 +219,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task What_gave_way_is_not_asked_for_again()
+    public async Task Evicted_runs_are_not_requested_again()
     {
         // // Simulates a neighbor with different limits or a different eviction threshold.
         await using var store = Open(new ExperienceLimits { RecordsPerTaskType = 16 });
@@ -247,7 +247,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Whatever_fails_the_caller_is_answered_and_the_next_run_is_written()
+    public async Task Failed_write_is_reported_to_the_caller_and_later_writes_succeed()
     {
         await using var store = Open();
         var (first, second) = (Runs.Sealed(2, 1.0, "first"), Runs.Sealed(2, 1.0, "second"));
@@ -265,7 +265,7 @@ public sealed class ExperienceStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Authors_whose_runs_gave_way_are_forgotten()
+    public async Task Authors_are_deleted_after_all_their_runs_are_evicted()
     {
         await using (var store = Open(new ExperienceLimits { RecordsPerTaskType = 8 }))
         {

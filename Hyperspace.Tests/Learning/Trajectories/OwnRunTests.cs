@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Learning.Trajectories;
 public class OwnRunTests
 {
     [Fact]
-    public void A_kept_run_says_what_its_author_signed()
+    public void Stored_run_matches_its_signed_envelope()
     {
         var run = Make(Record(0.8, "yamux window"), [], out _)!;
         Assert.Equal(Trajectory.Parser.ParseFrom(run.Envelope.Payload.Span), run.Run.Parse());
@@ -19,7 +19,7 @@ public class OwnRunTests
     }
 
     [Fact]
-    public void Tries_go_on_from_this_peers_last_run_of_the_goal_and_never_from_anothers()
+    public void Attempt_count_continues_from_the_last_local_run_and_ignores_other_authors()
     {
         var first = Make(Record(0.0, "yamux window"), [], out _)!.Run;
         var second = Make(Record(1.0, "window, yamux"), [first], out _)!.Run;
@@ -29,7 +29,7 @@ public class OwnRunTests
     }
 
     [Fact]
-    public void Tries_are_counted_also_of_runs_that_are_not_kept_but_not_of_repairs()
+    public void Attempt_count_includes_runs_that_are_not_stored_and_excludes_repairs()
     {
         var attempts = GoalAttempts.None;
         var failed = Make(Record(0.0, "yamux"), [], out _)!.Run;
@@ -52,7 +52,7 @@ public class OwnRunTests
     }
 
     [Fact]
-    public void The_goals_that_were_tried_last_are_counted()
+    public void Attempt_counts_are_retained_for_the_most_recent_goals()
     {
         var attempts = Enumerable
             .Range(0, 2 * GoalAttempts.MaxGoals)
@@ -67,7 +67,7 @@ public class OwnRunTests
     }
 
     [Fact]
-    public void A_repair_names_a_failed_run_of_its_goal()
+    public void Repair_must_reference_a_failed_run_of_the_same_goal()
     {
         var (failed, other, fine) = (Runs.Kept(2, 0.1, "yamux"), Runs.Kept(2, 0.1, "noise"), Runs.Kept(2, 0.9, "yamux", 1));
         Assert.True(Make(Record(0.9, "yamux") with { Repairs = failed.Id }, [failed, other, fine], out _)!.Run.IsVerifiedRepair);
@@ -85,7 +85,7 @@ public class OwnRunTests
     [InlineData(0.5, true, true, "")]
     [InlineData(0.5, false, true, "bad")]
     [InlineData(1.0, true, false, "")]
-    public void A_step_that_failed_or_a_run_that_did_speaks_against_the_tool(double reward, bool ok, bool hasInput, string said)
+    public void Failed_step_or_failed_run_is_a_negative_outcome_for_the_tool(double reward, bool ok, bool hasInput, string said)
     {
         var run = Make(Record(reward, hasInput ? "yamux" : null, ok), [], out _)!;
         Assert.Equal(said.Length == 0 ? [] : [new CapabilityOutcome("docs-search", said == "good")], OwnRun.OutcomesOf(run.Run, run.Signed));

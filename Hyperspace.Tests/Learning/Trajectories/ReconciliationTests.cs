@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Learning.Trajectories;
 public class ReconciliationTests
 {
     [Property(MaxTest = 100)]
-    public bool Two_sets_together_are_the_set_of_all_their_ids(int seed)
+    public bool Union_of_two_sets_equals_the_set_of_all_their_ids(int seed)
     {
         var random = new Random(seed);
         var ids = Enumerable.Range(0, random.Next(40)).Select(_ => Enumerable.Repeat((byte)random.Next(30), IdSet.IdBytes).ToArray()).ToList();
@@ -19,7 +19,7 @@ public class ReconciliationTests
     }
 
     [ThoroughProperty(200)]
-    public bool Whoever_compares_lacks_nothing_of_the_neighbour_afterwards(int seed, PositiveInt pageSize)
+    public bool Reconciliation_fetches_exactly_the_missing_ids(int seed, PositiveInt pageSize)
     {
         var random = new Random(seed);
         var common = Ids(random, random.Next(600));
@@ -34,7 +34,7 @@ public class ReconciliationTests
     }
 
     [Property(MaxTest = 50)]
-    public bool Ids_that_begin_alike_are_distinguished(int seed)
+    public bool Ids_with_a_long_common_prefix_are_distinguished(int seed)
     {
         var random = new Random(seed);
         var theirs = Ids(random, 400);
@@ -43,7 +43,7 @@ public class ReconciliationTests
     }
 
     [Fact]
-    public void Few_differences_among_many_cost_few_bytes()
+    public void Few_differences_in_a_large_set_transfer_few_bytes()
     {
         var all = Ids(new Random(1), 20_000);
         var (got, bytes) = Pull(all[10..], all, 1_000);
@@ -53,7 +53,7 @@ public class ReconciliationTests
     }
 
     [Fact]
-    public void A_neighbour_that_answers_what_was_not_asked_is_left()
+    public void Reply_that_does_not_match_the_request_aborts_reconciliation()
     {
         foreach (
             var reply in (SetSyncReply[])
@@ -76,7 +76,7 @@ public class ReconciliationTests
     [Theory]
     [InlineData(1, 1_000, null)]
     [InlineData(3, 0, "the peer's ids are split into too many ranges")]
-    public void A_neighbour_with_ids_without_end_is_left(int depth, int most, string? failure)
+    public void Reconciliation_terminates_when_a_neighbor_reports_unbounded_ids(int depth, int most, string? failure)
     {
         var random = new Random(1);
         var comparison = new SetReconciliation(Runs.TaskType, IdSet.Of([]), maxWanted: 1_000);
@@ -94,7 +94,7 @@ public class ReconciliationTests
     }
 
     [Fact]
-    public void A_request_for_the_same_part_twice_is_refused()
+    public void Request_with_a_duplicate_prefix_is_invalid()
     {
         Assert.True(SetReconciliation.IsValid(Of([], [1])));
         Assert.False(SetReconciliation.IsValid(Of([], [])));

@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Learning.Trajectories;
 public class SharedEnvelopesTests
 {
     [Fact]
-    public void What_sleeps_is_named_and_what_came_meanwhile_is_here()
+    public void Passivated_envelopes_are_listed_by_id_and_new_envelopes_are_deferred()
     {
         var (a, b) = (Runs.Delta(1, "a", 1, 0), Runs.Delta(2, "b", 1, 0));
         var passivated = SharedEnvelopes.Unknown.WithActive([a]).Passivated().Defer(b).Defer(b).Defer(a);
@@ -21,7 +21,7 @@ public class SharedEnvelopesTests
     }
 
     [Fact]
-    public void Before_the_task_type_was_active_nobody_knows_what_it_has()
+    public void Envelopes_are_unknown_until_the_task_type_has_been_active()
     {
         Assert.False(SharedEnvelopes.Unknown.IsKnown);
         Assert.False(SharedEnvelopes.Unknown.Defer(Runs.Delta(1, "a", 1, 0)).Passivated().IsKnown);
@@ -29,7 +29,7 @@ public class SharedEnvelopesTests
     }
 
     [Fact]
-    public void No_more_than_so_many_wait()
+    public void Deferred_envelopes_are_limited()
     {
         var full = Enumerable.Range(0, 100).Aggregate(SharedEnvelopes.Unknown, (state, i) => state.Defer(Runs.Delta(1, $"text {i}", 1, 0, i)));
         Assert.Equal(SharedEnvelopes.MaxDeferred, full.Deferred.Count);

@@ -23,10 +23,10 @@ public class TrajectoryRulesTests
     [InlineData("a b", false)]
     [InlineData("ä", false)]
     [InlineData("a\n", false)]
-    public void A_task_type_can_name_a_topic_and_an_entity(string? taskType, bool valid) => Assert.Equal(valid, TrajectoryRules.IsTaskType(taskType));
+    public void Task_type_must_be_usable_as_a_topic_and_entity_name(string? taskType, bool valid) => Assert.Equal(valid, TrajectoryRules.IsTaskType(taskType));
 
     [Fact]
-    public void A_task_type_has_at_most_64_characters()
+    public void Task_type_has_at_most_64_characters()
     {
         Assert.True(TrajectoryRules.IsTaskType(new string('a', 64)));
         Assert.False(TrajectoryRules.IsTaskType(new string('a', 65)));
@@ -40,7 +40,7 @@ public class TrajectoryRulesTests
     [InlineData(double.NaN, false)]
     [InlineData(double.PositiveInfinity, false)]
     [InlineData(double.NegativeInfinity, false)]
-    public void A_reward_is_a_number_from_0_to_1(double reward, bool valid) =>
+    public void Reward_must_be_a_number_from_0_to_1(double reward, bool valid) =>
         Assert.Equal(valid, TrajectoryRules.Check(Run(run => run.Reward = reward)) is null);
 
     [Theory]
@@ -51,7 +51,7 @@ public class TrajectoryRulesTests
     [InlineData(0, 0, 31, 9UL, false)]
     [InlineData(0, 0, 32, 0UL, false)]
     [InlineData(0, 0, 0, 9UL, false)]
-    public void Tries_and_the_name_of_a_body_fit_together(int tries, int successes, int hashBytes, ulong bodyBytes, bool valid) =>
+    public void Attempt_counts_and_body_reference_must_be_consistent(int tries, int successes, int hashBytes, ulong bodyBytes, bool valid) =>
         Assert.Equal(
             valid,
             TrajectoryRules.Check(
@@ -75,7 +75,7 @@ public class TrajectoryRulesTests
     [InlineData("currency", ErrorCodes.InvalidAmount)]
     [InlineData("duration", ErrorCodes.InvalidParams)]
     [InlineData("time", ErrorCodes.InvalidParams)]
-    public void Whatever_breaks_a_limit_is_refused_with_its_code(string what, string code)
+    public void Run_that_violates_a_limit_is_rejected_with_the_matching_code(string what, string code)
     {
         var text = new string('é', (TrajectoryRules.MaxTextBytes / 2) + 1);
         var step = new TrajectoryStep { Kind = "tool", Name = "docs-search" };
@@ -102,7 +102,7 @@ public class TrajectoryRulesTests
     }
 
     [Fact]
-    public void A_run_at_the_limits_is_fine_and_survives_the_way_to_the_wire_and_back()
+    public void Valid_run_round_trips_through_the_wire_format()
     {
         var record = new TrajectoryCommands.Record(
             Runs.TaskType,
@@ -123,7 +123,7 @@ public class TrajectoryRulesTests
     }
 
     [Fact]
-    public void A_step_with_a_negative_duration_or_without_a_name_is_refused()
+    public void Step_with_a_negative_duration_or_no_name_is_rejected()
     {
         Assert.Equal(ErrorCodes.InvalidParams, Refused(new("tool", "t", null, null, null, default, TimeSpan.FromTicks(-1), true, null)));
         Assert.Equal(ErrorCodes.InvalidParams, Refused(new("tool", null!, null, null, null, default, TimeSpan.Zero, true, null)));

@@ -32,7 +32,7 @@ public class TrajectoryStateTests
     ];
 
     [Property(MaxTest = 300)]
-    public bool The_same_runs_in_any_order_and_any_number_leave_the_same_runs(int seed, PositiveInt size)
+    public bool Retained_runs_are_independent_of_order_and_duplication(int seed, PositiveInt size)
     {
         var random = new Random(seed);
         var chosen = Enumerable.Range(0, Math.Min(size.Get * 3, Pool.Length)).Select(_ => Pool[random.Next(Pool.Length)]).ToArray();
@@ -42,7 +42,7 @@ public class TrajectoryStateTests
     }
 
     [Property(MaxTest = 200)]
-    public bool Runs_that_come_together_leave_what_they_leave_one_by_one(int seed)
+    public bool Adding_runs_in_batches_equals_adding_them_individually(int seed)
     {
         var random = new Random(seed);
         var all = Pool.OrderBy(_ => random.Next()).Take(random.Next(1, Pool.Length)).ToArray();
@@ -52,7 +52,7 @@ public class TrajectoryStateTests
     }
 
     [Property(MaxTest = 200)]
-    public bool Two_halves_that_exchange_what_they_kept_agree_with_one_that_saw_everything(int seed)
+    public bool Merging_two_halves_equals_adding_all_runs(int seed)
     {
         var random = new Random(seed);
         var all = Pool.OrderBy(_ => random.Next()).Take(80).ToArray();
@@ -63,7 +63,7 @@ public class TrajectoryStateTests
     }
 
     [Property(MaxTest = 100)]
-    public bool No_pool_is_ever_over_its_bound(int seed)
+    public bool No_pool_exceeds_its_limit(int seed)
     {
         var random = new Random(seed);
         var state = TrajectoryState.Empty("nobody", Small);
@@ -86,14 +86,14 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void A_run_that_is_there_already_changes_nothing()
+    public void Adding_a_duplicate_run_changes_nothing()
     {
         var state = Of(Pool[..3]);
         Assert.Same(state, state.Add(Pool[1]));
     }
 
     [Fact]
-    public void An_author_who_floods_displaces_neither_others_nor_this_peers_own_runs()
+    public void Flooding_author_evicts_neither_local_runs_nor_runs_of_other_authors()
     {
         var self = Runs.Author(1).PeerId.ToString();
         var own = Runs.Kept(1, 0.8, "mine");
@@ -107,7 +107,7 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void No_number_of_strangers_displaces_an_author_whose_word_counts_here()
+    public void Strangers_cannot_evict_runs_of_a_trusted_author()
     {
         var proven = Runs.Kept(2, 0.75, "proven");
         var state = TrajectoryState.Empty("nobody", Small, author => author == proven.Author).Add(proven);
@@ -118,7 +118,7 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void Within_one_author_every_goal_gets_its_turn()
+    public void Common_goal_does_not_evict_a_rare_goal_of_the_same_author()
     {
         var rare = Runs.Kept(3, 0.71, "rare goal");
         var state = Enumerable.Range(0, 50).Aggregate(Of([rare]), (s, i) => s.Add(Runs.Kept(3, 1.0, "common goal", i)));
@@ -126,7 +126,7 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void Of_a_goal_different_ways_are_kept_before_a_second_run_of_the_best()
+    public void Different_approaches_to_a_goal_are_retained_before_duplicates_of_the_best()
     {
         var other = Runs.Kept(3, 0.71, "goal", 99, Runs.Call("t", """{"mode":"any"}"""));
         var state = Enumerable.Range(0, 20).Aggregate(Of([other]), (s, i) => s.Add(Runs.Kept(3, 1.0, "goal", i, Runs.Call("t", """{"mode":"all"}"""))));
@@ -135,7 +135,7 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void A_repaired_failure_displaces_no_run_and_is_displaced_by_none()
+    public void Repairs_do_not_compete_with_other_runs_for_capacity()
     {
         var failure = Runs.Kept(2, 0.0, "goal");
         var repair = Runs.Repair(2, 0.9, "goal", failure);
@@ -148,7 +148,7 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void Failures_are_kept_beside_any_number_of_successes()
+    public void Failures_are_retained_regardless_of_the_number_of_successes()
     {
         var failure = Runs.Kept(2, 0.0, "goal");
         var state = Enumerable.Range(0, 50).Aggregate(Of([failure]), (s, i) => s.Add(Runs.Kept(i, 1.0, $"g{i}", i)));
@@ -156,7 +156,7 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void Retrieval_puts_the_nearest_input_first_and_then_the_reward()
+    public void Retrieval_orders_by_input_similarity_then_by_reward()
     {
         var yamux = Runs.Kept(1, 0.8, "How does yamux flow control work?");
         var better = Runs.Kept(2, 1.0, "yamux: flow control?", 1);
@@ -169,14 +169,14 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void Goals_ignore_order_case_and_punctuation()
+    public void Goals_ignore_word_order_case_and_punctuation()
     {
         Assert.Equal(Runs.Kept(1, 1, "What is the Yamux window?").Goal, Runs.Kept(2, 1, "window, yamux").Goal);
         Assert.NotEqual(Runs.Kept(1, 1, "yamux").Goal, Runs.Kept(1, 1, "noise").Goal);
     }
 
     [Fact]
-    public void A_rate_counts_each_author_within_a_window()
+    public void Rate_limiter_counts_each_author_per_window()
     {
         var rate = new AuthorRateLimiter(2, TimeSpan.FromMinutes(1), maxAuthors: 2);
         Assert.Equal([true, true, false], Enumerable.Range(0, 3).Select(_ => rate.Allows("a", Runs.Now)).ToArray());
@@ -186,7 +186,7 @@ public class TrajectoryStateTests
     }
 
     [Fact]
-    public void A_clock_that_was_put_back_begins_a_window()
+    public void Clock_moving_backward_starts_a_new_rate_window()
     {
         var rate = new AuthorRateLimiter(1, TimeSpan.FromMinutes(1), maxAuthors: 2);
         Assert.Equal([true, false], Enumerable.Range(0, 2).Select(_ => rate.Allows("a", Runs.Now)).ToArray());

@@ -18,7 +18,7 @@ public class AutoNatLoopbackTests
     };
 
     [Fact]
-    public async Task A_peer_that_others_reach_finds_out_that_it_is_public()
+    public async Task Reachable_peer_is_classified_as_public()
     {
         await using var requester = await TestSwitch.StartAsync();
         await using var first = await TestSwitch.StartAsync();
@@ -41,7 +41,7 @@ public class AutoNatLoopbackTests
     }
 
     [Fact]
-    public async Task A_peer_that_nobody_reaches_finds_out_that_it_is_private()
+    public async Task Unreachable_peer_is_classified_as_private()
     {
         await using var requester = await TestSwitch.StartAsync(o =>
             o with
@@ -64,7 +64,7 @@ public class AutoNatLoopbackTests
     }
 
     [Fact]
-    public async Task Requests_for_another_peer_or_address_or_too_many_are_not_served()
+    public async Task Request_that_is_malformed_for_another_peer_or_IP_or_over_the_rate_limit_is_rejected()
     {
         await using var requester = await TestSwitch.StartAsync();
         await using var server = await TestSwitch.StartAsync();
@@ -87,7 +87,7 @@ public class AutoNatLoopbackTests
     }
 
     [Fact]
-    public async Task Without_the_option_no_loopback_address_is_dialed()
+    public async Task Loopback_address_is_not_dialed_back_by_default()
     {
         await using var requester = await TestSwitch.StartAsync();
         await using var server = await TestSwitch.StartAsync();
@@ -100,7 +100,7 @@ public class AutoNatLoopbackTests
     }
 
     [Fact]
-    public async Task Another_peer_that_answers_at_the_address_does_not_count()
+    public async Task Dial_back_fails_when_a_different_peer_is_at_the_address()
     {
         await using var requester = await TestSwitch.StartAsync();
         await using var server = await TestSwitch.StartAsync();
@@ -114,7 +114,7 @@ public class AutoNatLoopbackTests
     }
 
     [Fact]
-    public async Task An_answer_that_is_none_is_an_error_and_no_vote()
+    public async Task Malformed_response_throws_and_does_not_count_as_a_vote()
     {
         await using var requester = await TestSwitch.StartAsync();
         await using var server = await TestSwitch.StartAsync();

@@ -11,7 +11,7 @@ public class ReachabilityStateTests
     private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void More_than_three_networks_that_agree_make_a_verdict()
+    public void Verdict_requires_four_networks_to_agree()
     {
         foreach (var reached in (bool[])[true, false])
         {
@@ -29,7 +29,7 @@ public class ReachabilityStateTests
     }
 
     [Fact]
-    public void A_verdict_stands_until_more_say_otherwise_than_said_so()
+    public void Verdict_changes_only_when_opposing_votes_are_in_the_majority()
     {
         var state = Enumerable.Range(0, 4).Aggregate(New(), (s, v) => s.Observe($"yes {v}", true, Start));
         state = Enumerable.Range(0, 4).Aggregate(state, (s, v) => s.Observe($"no {v}", false, Start));
@@ -39,7 +39,7 @@ public class ReachabilityStateTests
     }
 
     [Fact]
-    public void Old_answers_do_not_count_against_new_ones()
+    public void Expired_votes_are_not_counted()
     {
         var state = Enumerable.Range(0, 10).Aggregate(New(), (s, v) => s.Observe($"yes {v}", true, Start));
         state = Enumerable.Range(0, 4).Aggregate(state, (s, v) => s.Observe($"no {v}", false, Start.AddHours(3)));
@@ -47,11 +47,11 @@ public class ReachabilityStateTests
     }
 
     [Property]
-    public bool One_network_never_decides_however_often_it_answers(bool[] answers) =>
+    public bool Repeated_votes_from_one_network_never_produce_a_verdict(bool[] answers) =>
         answers.Aggregate(New(), (s, reached) => s.Observe("one", reached, Start)).Verdict == Reachability.Unknown;
 
     [Property]
-    public bool The_last_answers_of_each_network_decide(byte[] voters, bool[] answers)
+    public bool Latest_vote_of_each_network_determines_the_verdict(byte[] voters, bool[] answers)
     {
         var state = New();
         var last = new Dictionary<byte, bool>();
@@ -66,7 +66,7 @@ public class ReachabilityStateTests
     }
 
     [Fact]
-    public void A_server_dials_back_only_where_it_sees_the_client_and_only_on_the_internet()
+    public void Server_dials_back_only_public_addresses_with_the_observed_IP()
     {
         string[] asked =
         [
@@ -100,7 +100,7 @@ public class ReachabilityStateTests
     }
 
     [Fact]
-    public void Candidates_are_the_listen_addresses_and_their_ports_where_others_see_this_peer()
+    public void Candidates_are_listen_addresses_and_observed_IPs_with_the_listen_ports()
     {
         var listening = new[] { "/ip4/192.168.0.5/tcp/7421", "/ip6/2606:4700::5/tcp/7421/ws" }.Select(Multiaddr.Parse).ToArray();
         var observed = new[] { IPAddress.Parse("8.8.8.8") };

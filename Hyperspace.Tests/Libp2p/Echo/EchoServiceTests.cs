@@ -9,7 +9,7 @@ public class EchoServiceTests
     [InlineData(0, 1)]
     [InlineData(1, 3)]
     [InlineData(3_000_000, 2)]
-    public async Task Bytes_come_back_as_often_as_asked_for(int bytes, int rounds)
+    public async Task Echo_completes_the_requested_number_of_rounds(int bytes, int rounds)
     {
         await using var one = await TestSwitch.StartAsync();
         await using var two = await TestSwitch.StartAsync();
@@ -23,7 +23,7 @@ public class EchoServiceTests
     [InlineData("other")]
     [InlineData("fewer")]
     [InlineData("more")]
-    public async Task A_peer_that_sends_something_else_back_is_found_out(string lie)
+    public async Task Echo_fails_when_the_peer_returns_different_bytes(string lie)
     {
         await using var one = await TestSwitch.StartAsync();
         await using var liar = await TestSwitch.StartAsync();

@@ -13,7 +13,7 @@ public class AsyncValidatorTests
     private const string Quick = "quick";
 
     [Fact]
-    public async Task A_slow_validator_holds_up_no_other_topic_and_its_verdict_counts_when_it_comes()
+    public async Task Slow_validator_does_not_block_other_topics_and_its_verdict_is_applied_later()
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
@@ -43,7 +43,7 @@ public class AsyncValidatorTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_a_validator_read_travels_on_with_the_message(bool waits)
+    public async Task Validator_data_is_delivered_with_the_message(bool waits)
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
@@ -74,7 +74,7 @@ public class AsyncValidatorTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_validator_that_takes_too_long_or_fails_costs_the_message_and_nothing_else(bool fails)
+    public async Task Validator_timeout_or_exception_drops_the_message_without_a_penalty(bool fails)
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync(
@@ -98,7 +98,7 @@ public class AsyncValidatorTests
     }
 
     [Fact]
-    public async Task No_more_validators_run_at_once_than_allowed()
+    public async Task Concurrent_validations_do_not_exceed_the_limit()
     {
         const int Allowed = 3;
         const int Count = 20;
@@ -131,7 +131,7 @@ public class AsyncValidatorTests
     }
 
     [Fact]
-    public async Task The_own_asynchronous_validator_is_asked_before_publishing()
+    public async Task Local_async_validator_runs_before_publishing()
     {
         await using var a = await GossipPeer.StartAsync();
         a.Gossip.Validate(Topic, async (_, _) =>

@@ -11,7 +11,7 @@ public class GossipRpcCodecTests
     private const string Js = "0a0508011201610a0508001201621a1e0a0b0a0161120301020312010412030a01091a030a016122050a0162183c";
 
     [Fact]
-    public void An_rpc_that_js_wrote_is_read()
+    public void RPC_encoded_by_js_libp2p_is_decoded()
     {
         var rpc = GossipRpcCodec.Decode(Convert.FromHexString(Js), new TopicTable(), Parameters)!;
         Assert.Equal([new TopicSubscription("a", true), new TopicSubscription("b", false)], rpc.Subscriptions);
@@ -36,7 +36,7 @@ public class GossipRpcCodecTests
     }
 
     [Fact]
-    public void Control_is_written_as_js_reads_it()
+    public void Control_encoding_matches_js_libp2p()
     {
         var rpc = new GossipRpc
         {
@@ -53,7 +53,7 @@ public class GossipRpcCodecTests
     [InlineData(64)]
     [InlineData(1000)]
     [InlineData(1 << 20)]
-    public void Split_control_says_the_same_and_each_part_keeps_to_the_size(int maxSize)
+    public void Split_control_frames_keep_their_content_and_respect_the_size_limit(int maxSize)
     {
         var ids = Enumerable.Range(0, 300).Select(i => (ReadOnlyMemory<byte>)BitConverter.GetBytes((long)i)).ToList();
         var rpc = new GossipRpc
@@ -90,7 +90,7 @@ public class GossipRpcCodecTests
     }
 
     [Fact]
-    public void A_message_after_its_header_is_an_rpc_of_one_message()
+    public void Header_followed_by_a_message_decodes_as_a_single_message_RPC()
     {
         var message = GossipKeys.Message(1, "t", 1, new byte[300]);
         var header = new byte[16];
@@ -103,7 +103,7 @@ public class GossipRpcCodecTests
     }
 
     [Fact]
-    public void Items_beyond_the_limits_are_not_read_and_are_reported()
+    public void Items_over_the_limit_are_skipped_and_the_RPC_is_marked_excessive()
     {
         byte[] empty = [.. Enumerable.Repeat<byte[]>([0x12, 0x00], GossipSubLimits.MaxItems + 100).SelectMany(b => b)];
         var rpc = GossipRpcCodec.Decode(empty, new TopicTable(), Parameters)!;
@@ -120,7 +120,7 @@ public class GossipRpcCodecTests
     }
 
     [Fact]
-    public void Introduced_peers_of_unknown_keys_and_unknown_fields_are_read_over()
+    public void PX_peers_with_unsupported_keys_and_unknown_fields_are_skipped()
     {
         // control{prune{topic b, peers{peerID}, backoff 5}, idontwant{id}, field 9}, field 20
         byte[] prune = [0x0a, 1, (byte)'b', 0x12, 3, 0x0a, 1, 7, 0x18, 5];
@@ -133,7 +133,7 @@ public class GossipRpcCodecTests
     }
 
     [Fact]
-    public void Random_and_damaged_bytes_give_an_rpc_or_null_and_never_an_exception()
+    public void Random_and_corrupted_bytes_decode_to_an_RPC_or_null_without_throwing()
     {
         var random = new Random(7);
         byte[] good = [.. Convert.FromHexString(Js), 0x12, 0x80, 0x02, .. new byte[256]];
@@ -178,7 +178,7 @@ public class GossipRpcCodecTests
     }
 
     [Fact]
-    public void A_graft_of_many_topics_counts_each_of_them()
+    public void Each_topic_in_a_GRAFT_counts_toward_the_item_limit()
     {
         byte[] topics = [.. Enumerable.Repeat<byte[]>([0x0a, 0x01, (byte)'t'], GossipSubLimits.MaxItems + 100).SelectMany(b => b)];
         var rpc = GossipRpcCodec.Decode(Field(3, Field(3, topics)), new TopicTable(), Parameters)!;

@@ -13,7 +13,7 @@ public class GossipSubAdvisoryTests : RouterFixture
     [InlineData(ulong.MaxValue / 1000)]
     [InlineData((ulong)long.MaxValue)]
     [InlineData((ulong)int.MaxValue + 1)]
-    public void GHSA_gc42_3jg7_rxr2_a_prune_with_an_enormous_backoff_bars_a_peer_for_an_hour_and_breaks_nothing(ulong backoff)
+    public void GHSA_gc42_3jg7_rxr2_huge_PRUNE_backoff_is_capped_at_one_hour(ulong backoff)
     {
         AddSubscribers(1);
         Subscribe();
@@ -27,7 +27,7 @@ public class GossipSubAdvisoryTests : RouterFixture
 
     /// <summary>In the advisory, the backoff expiry time overflowed in later heartbeats, when expired backoffs were repeatedly swept and renewed.</summary>
     [Fact]
-    public void GHSA_xqmp_fxgv_xvq5_backoffs_that_are_renewed_and_swept_never_overflow_nor_pile_up()
+    public void GHSA_xqmp_fxgv_xvq5_renewed_backoffs_do_not_overflow_or_accumulate()
     {
         AddSubscribers(1);
         Subscribe();
@@ -46,7 +46,7 @@ public class GossipSubAdvisoryTests : RouterFixture
     /// In the advisory, subscriptions to unique topics, several hundred thousand per RPC, exhausted memory and were not released on disconnect.
     /// </summary>
     [Fact]
-    public void GHSA_4f8r_922h_2vgv_subscriptions_to_ever_new_topics_are_bounded_per_rpc_and_per_peer_and_leave_with_the_peer()
+    public void GHSA_4f8r_922h_2vgv_subscriptions_are_limited_per_RPC_and_peer_and_freed_on_disconnect()
     {
         Add(1);
         var flood = Wire(new GossipRpc { Subscriptions = [.. Enumerable.Range(0, 300_000).Select(i => new TopicSubscription(Unique + i, true))] });
@@ -65,7 +65,7 @@ public class GossipSubAdvisoryTests : RouterFixture
     }
 
     [Fact]
-    public void GHSA_4f8r_922h_2vgv_a_subscription_filter_keeps_out_topics_that_are_none_of_this_peers_business()
+    public void GHSA_4f8r_922h_2vgv_subscription_filter_drops_unwanted_topics()
     {
         Use(Parameters with { SubscriptionFilter = static topic => topic == Topic });
         Add(1);

@@ -10,7 +10,7 @@ public class GossipSubConnectTests
     private const string Topic = "t";
 
     [Fact]
-    public async Task Pruned_from_a_full_mesh_a_peer_is_led_to_another_by_its_signed_record()
+    public async Task Peer_pruned_from_a_full_mesh_connects_to_another_peer_by_its_signed_record()
     {
         var full = new GossipSubParameters
         {
@@ -36,7 +36,7 @@ public class GossipSubConnectTests
     }
 
     [Fact]
-    public async Task A_direct_peer_is_dialled_and_hears_everything_without_a_mesh()
+    public async Task Direct_peer_is_dialed_and_receives_messages_without_a_mesh()
     {
         await using var b = await GossipPeer.StartAsync();
         await using var network = await Switch.TestSwitch.StartAsync();
@@ -52,7 +52,7 @@ public class GossipSubConnectTests
     }
 
     [Fact]
-    public async Task Message_ids_can_be_formed_by_a_function_and_the_same_content_is_then_delivered_once()
+    public async Task Custom_message_id_function_deduplicates_identical_content()
     {
         var options = new GossipSubOptions
         {
@@ -75,7 +75,7 @@ public class GossipSubConnectTests
     }
 
     [Fact]
-    public async Task A_subscription_filter_binds_this_peer_too()
+    public async Task Subscription_filter_also_applies_to_local_subscriptions()
     {
         await using var a = await GossipPeer.StartAsync(
             new GossipSubOptions { Parameters = new GossipSubParameters { SubscriptionFilter = static t => t == Topic } }

@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 public class GossipSubGossipTests : RouterFixture
 {
     [Fact]
-    public void Gossip_announces_to_peers_outside_the_mesh_and_iwant_gets_the_message_three_times()
+    public void IHAVE_goes_to_peers_outside_the_mesh_and_IWANT_is_served_three_times()
     {
         AddSubscribers(20);
         Subscribe();
@@ -28,7 +28,7 @@ public class GossipSubGossipTests : RouterFixture
     }
 
     [Fact]
-    public void A_message_is_announced_for_three_heartbeats_and_can_be_asked_for_during_five()
+    public void Message_is_announced_for_three_heartbeats_and_cached_for_five()
     {
         AddSubscribers(20);
         Subscribe();
@@ -43,7 +43,7 @@ public class GossipSubGossipTests : RouterFixture
     }
 
     [Fact]
-    public void What_was_sent_on_a_stream_that_broke_is_announced_on_the_next_while_it_can_be_asked_for()
+    public void Cached_message_is_announced_again_when_a_broken_stream_is_reopened()
     {
         AddSubscribers(1);
         Subscribe();
@@ -59,7 +59,7 @@ public class GossipSubGossipTests : RouterFixture
     }
 
     [Fact]
-    public void An_announced_message_is_asked_for_once_and_a_broken_promise_costs_score()
+    public void Announced_message_is_requested_once_and_a_broken_promise_lowers_the_score()
     {
         AddSubscribers(2);
         Subscribe();
@@ -78,7 +78,7 @@ public class GossipSubGossipTests : RouterFixture
     }
 
     [Fact]
-    public void Ihave_of_unknown_topics_is_ignored()
+    public void IHAVE_for_an_unknown_topic_is_ignored()
     {
         AddSubscribers(1);
         Assert.Empty(Receive(1, new GossipRpc { IHave = [new(Topic, [new byte[44]])] }));

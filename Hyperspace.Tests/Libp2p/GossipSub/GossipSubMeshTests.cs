@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 public class GossipSubMeshTests : RouterFixture
 {
     [Fact]
-    public void Joining_grafts_up_to_D_and_tells_every_peer()
+    public void Subscribing_grafts_up_to_D_peers_and_notifies_all_peers()
     {
         AddSubscribers(20);
         var effects = Subscribe();
@@ -16,7 +16,7 @@ public class GossipSubMeshTests : RouterFixture
     }
 
     [Fact]
-    public void A_mesh_that_peers_grafted_beyond_Dhi_is_pruned_to_D_and_keeps_Dout_outbound_peers()
+    public void Mesh_above_Dhi_is_pruned_to_D_and_keeps_Dout_outbound_peers()
     {
         for (var i = 1; i <= 20; i++)
         {
@@ -38,7 +38,7 @@ public class GossipSubMeshTests : RouterFixture
     }
 
     [Fact]
-    public void A_graft_into_a_full_mesh_is_pruned_with_backoff()
+    public void Graft_into_a_full_mesh_is_pruned_with_backoff()
     {
         Subscribe();
         for (var i = 1; i <= Parameters.Dhi; i++)
@@ -55,7 +55,7 @@ public class GossipSubMeshTests : RouterFixture
     }
 
     [Fact]
-    public void A_pruned_peer_is_not_grafted_again_until_its_backoff_is_over()
+    public void Pruned_peer_is_not_grafted_until_the_backoff_expires()
     {
         AddSubscribers(1);
         Subscribe();
@@ -73,7 +73,7 @@ public class GossipSubMeshTests : RouterFixture
     }
 
     [Fact]
-    public void A_remotes_backoff_is_capped_at_an_hour()
+    public void Remote_backoff_is_capped_at_one_hour()
     {
         AddSubscribers(1);
         Subscribe();
@@ -84,7 +84,7 @@ public class GossipSubMeshTests : RouterFixture
     }
 
     [Fact]
-    public void Leaving_prunes_the_mesh_with_the_short_backoff_and_rejoining_respects_it()
+    public void Unsubscribing_prunes_with_the_short_backoff_and_resubscribing_respects_it()
     {
         AddSubscribers(3);
         Subscribe();
@@ -101,7 +101,7 @@ public class GossipSubMeshTests : RouterFixture
     }
 
     [Fact]
-    public void A_floodsub_peer_gets_messages_but_is_never_in_a_mesh_and_its_control_is_ignored()
+    public void Floodsub_peer_receives_messages_but_cannot_join_a_mesh()
     {
         Add(1, GossipSubVersion.Floodsub, outbound: false);
         Receive(1, new GossipRpc { Subscriptions = [new(Topic, true)] });
@@ -114,7 +114,7 @@ public class GossipSubMeshTests : RouterFixture
     }
 
     [Fact]
-    public void A_v10_peer_is_pruned_without_a_backoff_field()
+    public void V10_peer_is_pruned_without_a_backoff_field()
     {
         Add(1, GossipSubVersion.V10, outbound: false);
         Receive(1, new GossipRpc { Subscriptions = [new(Topic, true)] });
@@ -124,7 +124,7 @@ public class GossipSubMeshTests : RouterFixture
     }
 
     [Fact]
-    public void A_peer_with_a_negative_score_leaves_the_mesh_and_a_good_application_score_attracts_opportunistic_grafts()
+    public void Peer_with_a_negative_score_is_pruned_and_high_scoring_peers_are_grafted_opportunistically()
     {
         var scores = new Dictionary<Hyperspace.Libp2p.PeerId, double>();
         var parameters = Parameters with { Score = new PeerScoreParameters { AppSpecificScore = p => scores.GetValueOrDefault(p) } };

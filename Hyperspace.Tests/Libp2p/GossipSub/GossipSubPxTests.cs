@@ -10,7 +10,7 @@ public class GossipSubPxTests : RouterFixture
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_graft_into_a_full_mesh_is_pruned_with_an_introduction_to_peers_in_good_standing_if_so_configured(bool doPx)
+    public void Prune_from_a_full_mesh_lists_peers_with_good_scores_if_PX_is_enabled(bool doPx)
     {
         Use(Parameters with { DoPx = doPx }, signedRecordOf: peer => peer == Peer(1) ? Record : null);
         AddSubscribers(Parameters.Dhi + 8);
@@ -36,7 +36,7 @@ public class GossipSubPxTests : RouterFixture
     }
 
     [Fact]
-    public void A_peer_of_bad_standing_and_one_in_backoff_are_introduced_to_nobody()
+    public void Peer_with_a_negative_score_or_in_backoff_gets_no_PX_peers()
     {
         Use(Parameters with { DoPx = true });
         AddSubscribers(3);
@@ -51,7 +51,7 @@ public class GossipSubPxTests : RouterFixture
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Leaving_a_topic_introduces_the_mesh_to_each_other_only_if_so_configured(bool onUnsubscribe)
+    public void Unsubscribing_sends_PX_peers_only_if_configured(bool onUnsubscribe)
     {
         Use(Parameters with { DoPx = true, PxOnUnsubscribe = onUnsubscribe });
         AddSubscribers(2);
@@ -63,7 +63,7 @@ public class GossipSubPxTests : RouterFixture
     [Theory]
     [InlineData(1.0, true)]
     [InlineData(0.9, false)]
-    public void Introductions_are_followed_when_who_makes_them_has_earned_it(double opinion, bool followed)
+    public void PX_peers_are_dialed_only_if_the_sender_score_reaches_the_threshold(double opinion, bool followed)
     {
         Use(Parameters with { Score = new PeerScoreParameters { AppSpecificScore = _ => opinion } });
         AddSubscribers(2);
@@ -76,7 +76,7 @@ public class GossipSubPxTests : RouterFixture
     }
 
     [Fact]
-    public void Introductions_survive_the_wire()
+    public void PX_peers_round_trip_through_the_codec()
     {
         var prune = new Prune(Topic, 60, [new(Peer(1), Record), new(Peer(2), null)]);
         var frame = Assert.Single(GossipRpcCodec.EncodeControl(new GossipRpc { Prune = [prune], IDontWant = [new byte[] { 7 }] }, 1 << 20));
@@ -88,7 +88,7 @@ public class GossipSubPxTests : RouterFixture
     }
 
     [Fact]
-    public void A_direct_peer_gets_every_message_whatever_its_score_and_is_never_in_the_mesh()
+    public void Direct_peer_gets_every_message_regardless_of_score_and_is_never_in_the_mesh()
     {
         Use(Parameters with { DirectPeers = new HashSet<Hyperspace.Libp2p.PeerId> { Peer(1) } });
         AddSubscribers(2);
@@ -107,7 +107,7 @@ public class GossipSubPxTests : RouterFixture
     }
 
     [Fact]
-    public void A_direct_peer_that_is_away_is_dialled_at_the_first_heartbeat_and_now_and_then()
+    public void Disconnected_direct_peer_is_dialed_at_the_first_heartbeat_and_then_periodically()
     {
         Use(
             Parameters with

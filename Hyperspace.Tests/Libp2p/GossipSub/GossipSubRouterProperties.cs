@@ -13,7 +13,7 @@ public class GossipSubRouterProperties
     private static readonly SignedMessage[] Messages = [.. Enumerable.Range(0, 60).Select(i => GossipKeys.Message(i % 30, Topics[i % 3], (ulong)i))];
 
     [Property(MaxTest = 200)]
-    public void Effects_go_to_connected_peers_only_each_message_is_delivered_once_and_meshes_keep_their_bounds(NonNegativeInt seed)
+    public void Effects_target_connected_peers_messages_are_delivered_once_and_meshes_stay_bounded(NonNegativeInt seed)
     {
         var random = new Random(seed.Get);
         var parameters = new GossipSubParameters { FloodPublish = random.Next(2) == 0 };

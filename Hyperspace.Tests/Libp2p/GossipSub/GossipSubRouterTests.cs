@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 public class GossipSubRouterTests : RouterFixture
 {
     [Fact]
-    public void A_bad_score_outlives_the_connection()
+    public void Negative_score_is_retained_after_a_disconnect()
     {
         AddSubscribers(1);
         Subscribe();
@@ -28,7 +28,7 @@ public class GossipSubRouterTests : RouterFixture
     }
 
     [Fact]
-    public void A_new_message_is_delivered_once_and_forwarded_to_the_mesh_but_not_back_nor_to_its_author()
+    public void New_message_is_delivered_once_and_forwarded_to_the_mesh_except_sender_and_author()
     {
         AddSubscribers(5);
         Subscribe();
@@ -41,7 +41,7 @@ public class GossipSubRouterTests : RouterFixture
     }
 
     [Fact]
-    public void A_message_is_remembered_for_two_minutes_at_least()
+    public void Seen_message_is_deduplicated_for_at_least_two_minutes()
     {
         AddSubscribers(1);
         Subscribe();
@@ -62,7 +62,7 @@ public class GossipSubRouterTests : RouterFixture
     }
 
     [Fact]
-    public void A_forged_message_is_rejected_and_does_not_shut_out_the_real_one()
+    public void Forged_message_is_rejected_and_does_not_block_the_authentic_message()
     {
         AddSubscribers(2);
         Subscribe();
@@ -73,7 +73,7 @@ public class GossipSubRouterTests : RouterFixture
     }
 
     [Fact]
-    public void Unsigned_oversized_and_own_messages_are_dropped()
+    public void Unsigned_oversized_and_self_authored_messages_are_dropped()
     {
         AddSubscribers(1);
         Subscribe();
@@ -85,7 +85,7 @@ public class GossipSubRouterTests : RouterFixture
     }
 
     [Fact]
-    public void Messages_of_topics_that_were_not_joined_are_ignored()
+    public void Message_for_an_unsubscribed_topic_is_ignored()
     {
         AddSubscribers(1);
         Assert.Empty(Message(1, GossipKeys.Message(9, Topic, 1)));
@@ -96,7 +96,7 @@ public class GossipSubRouterTests : RouterFixture
     [InlineData(Validation.Accept, 3, 0)]
     [InlineData(Validation.Ignore, 0, 0)]
     [InlineData(Validation.Reject, 0, -1)]
-    public void A_validators_verdict_decides_about_delivery_and_score(Validation verdict, int effectCount, double score)
+    public void Validator_verdict_determines_delivery_and_score(Validation verdict, int effectCount, double score)
     {
         Use(Parameters, topic => topic == Topic);
         AddSubscribers(3);
@@ -109,7 +109,7 @@ public class GossipSubRouterTests : RouterFixture
     }
 
     [Fact]
-    public void Publishing_without_joining_uses_a_fanout_that_is_forgotten_after_a_minute()
+    public void Publishing_without_a_subscription_uses_a_fanout_that_expires_after_one_minute()
     {
         AddSubscribers(20);
         var first = Publish(GossipKeys.Message(0, Topic, 1)).Select(e => e.Peer).ToHashSet();
@@ -140,7 +140,7 @@ public class GossipSubRouterTests : RouterFixture
     }
 
     [Fact]
-    public void Subscriptions_per_peer_are_limited_and_forgotten_when_it_leaves()
+    public void Subscriptions_are_limited_per_peer_and_removed_on_disconnect()
     {
         Add(1);
         Receive(1, new GossipRpc { Subscriptions = [.. Enumerable.Range(0, 3000).Select(i => new TopicSubscription($"t{i}", true))] });
@@ -151,7 +151,7 @@ public class GossipSubRouterTests : RouterFixture
     }
 
     [Fact]
-    public void A_new_peer_is_told_the_topics()
+    public void New_peer_receives_the_local_subscriptions()
     {
         Subscribe();
         var hello = Assert.Single(Do((r, e) => r.AddPeer(Peer(1), GossipSubVersion.V11, true, e)));

@@ -13,7 +13,7 @@ public class GossipSubServiceTests
     [InlineData(0)]
     [InlineData(256)]
     [InlineData(1 << 20)]
-    public async Task A_message_of_any_size_reaches_a_subscriber(int size)
+    public async Task Message_up_to_the_maximum_size_reaches_a_subscriber(int size)
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
@@ -32,7 +32,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task A_chain_of_peers_relays_both_ways_and_forms_meshes()
+    public async Task Chain_of_peers_forms_meshes_and_forwards_in_both_directions()
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
@@ -57,7 +57,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task A_burst_arrives_whole_and_in_order()
+    public async Task Burst_of_messages_arrives_complete_and_in_order()
     {
         const int Count = 5000;
         await using var a = await GossipPeer.StartAsync();
@@ -79,7 +79,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task A_slow_handler_holds_the_publisher_back_and_loses_nothing()
+    public async Task Slow_handler_applies_backpressure_and_no_message_is_dropped()
     {
         const int Count = 200;
         var options = new GossipSubOptions
@@ -115,7 +115,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task Validators_decide_by_the_longest_prefix_and_a_rejected_message_costs_its_bringer()
+    public async Task Validator_with_the_longest_topic_prefix_is_used_and_rejections_are_counted()
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
@@ -139,7 +139,7 @@ public class GossipSubServiceTests
     [Theory]
     [InlineData(Validation.Reject)]
     [InlineData(Validation.Ignore)]
-    public async Task What_the_own_validator_does_not_accept_is_not_published(Validation verdict)
+    public async Task Message_not_accepted_by_the_local_validator_is_not_published(Validation verdict)
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
@@ -154,7 +154,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task The_last_handle_leaves_the_topic()
+    public async Task Disposing_the_last_subscription_leaves_the_topic()
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
@@ -171,7 +171,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task Peers_that_disconnect_are_forgotten_and_found_again()
+    public async Task Disconnected_peer_is_removed_and_receives_messages_after_reconnecting()
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();
@@ -194,7 +194,7 @@ public class GossipSubServiceTests
     [InlineData("8180808002")]
     [InlineData("050a03010203")]
     [InlineData("0312ff01")]
-    public async Task Garbage_ends_the_stream_costs_score_and_nothing_else(string hex)
+    public async Task Malformed_RPC_resets_the_stream_and_lowers_the_score_but_keeps_the_connection(string hex)
     {
         await using var a = await GossipPeer.StartAsync();
         await using var rude = await TestSwitch.StartAsync();
@@ -211,7 +211,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task A_stream_that_the_remote_resets_is_opened_again_and_the_topics_are_told_again()
+    public async Task Stream_reset_by_the_remote_is_reopened_and_subscriptions_are_resent()
     {
         await using var a = await GossipPeer.StartAsync(new GossipSubOptions { ReopenDelay = TimeSpan.FromMilliseconds(20) });
         a.Subscribe(Topic);
@@ -232,7 +232,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task Too_large_a_payload_and_unfit_topic_names_are_refused()
+    public async Task Oversized_payload_and_invalid_topic_names_are_rejected()
     {
         await using var a = await GossipPeer.StartAsync();
         await Assert.ThrowsAsync<ArgumentException>(() => a.Gossip.PublishAsync(Topic, new byte[(1 << 20) + 1]));
@@ -242,7 +242,7 @@ public class GossipSubServiceTests
     }
 
     [Fact]
-    public async Task A_handler_that_throws_gets_the_next_message_all_the_same()
+    public async Task Handler_that_throws_still_receives_the_next_message()
     {
         await using var a = await GossipPeer.StartAsync();
         await using var b = await GossipPeer.StartAsync();

@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 public class GossipSubSpamTests : RouterFixture
 {
     [Fact]
-    public void Attack_GRAFT_during_backoff_is_refused_and_penalised_twice_when_it_follows_at_once()
+    public void GRAFT_during_backoff_is_rejected_and_penalized_twice_if_sent_right_after_the_PRUNE()
     {
         AddSubscribers(1);
         Subscribe();
@@ -22,7 +22,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_GRAFT_flood_graylists_the_peer_until_its_penalty_has_decayed()
+    public void GRAFT_flood_graylists_the_peer_until_its_penalty_decays()
     {
         AddSubscribers(1);
         Subscribe();
@@ -45,7 +45,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_GRAFT_for_a_topic_that_does_not_exist_gets_no_answer_and_leaves_no_trace()
+    public void GRAFT_for_an_unknown_topic_is_ignored()
     {
         Add(1);
         Assert.Empty(Receive(1, new GossipRpc { Graft = ["unknown", "another"], Prune = [new("unknown", 1)] }));
@@ -53,7 +53,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_spam_IHAVE_makes_this_peer_ask_for_a_limited_number_per_heartbeat()
+    public void IHAVE_spam_triggers_a_limited_number_of_requests_per_heartbeat()
     {
         AddSubscribers(1);
         Subscribe();
@@ -69,7 +69,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_spam_IHAVE_whose_promises_are_broken_ends_below_the_gossip_threshold()
+    public void IHAVE_spam_with_broken_promises_drops_the_score_below_the_gossip_threshold()
     {
         AddSubscribers(1);
         Subscribe();
@@ -85,7 +85,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_spam_IWANT_gets_a_message_as_often_as_retransmission_allows_and_no_more()
+    public void IWANT_spam_is_served_only_up_to_the_retransmission_limit()
     {
         AddSubscribers(1);
         Subscribe();
@@ -96,7 +96,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_spam_IWANT_for_messages_that_nobody_knows_gets_nothing()
+    public void IWANT_spam_for_unknown_messages_gets_no_response()
     {
         AddSubscribers(1);
         Subscribe();
@@ -104,7 +104,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_invalid_message_spam_graylists_the_peer_and_spares_the_victim_whose_name_it_used()
+    public void Forged_message_spam_graylists_the_sender_but_not_the_claimed_author()
     {
         AddSubscribers(2);
         Subscribe();
@@ -121,7 +121,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_invalid_message_spam_that_a_validator_rejects_costs_every_copy()
+    public void Every_copy_of_a_message_rejected_by_a_validator_is_penalized()
     {
         Use(Parameters, topic => topic == Topic);
         AddSubscribers(2);
@@ -136,7 +136,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_spam_IDONTWANT_is_heard_for_so_many_ids_per_heartbeat_and_peer()
+    public void IDONTWANT_ids_are_limited_per_heartbeat_and_peer()
     {
         AddSubscribers(2, version: GossipSubVersion.V12);
         Subscribe();
@@ -156,7 +156,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_a_large_IDONTWANT_is_cut_at_the_limit()
+    public void Large_IDONTWANT_is_truncated_at_the_limit()
     {
         AddSubscribers(2, version: GossipSubVersion.V12);
         Subscribe();
@@ -168,7 +168,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_IDONTWANT_with_a_forged_message_does_not_make_the_mesh_withhold_the_real_one()
+    public void Forged_message_does_not_trigger_an_IDONTWANT()
     {
         AddSubscribers(3, version: GossipSubVersion.V12);
         Subscribe();
@@ -176,7 +176,7 @@ public class GossipSubSpamTests : RouterFixture
     }
 
     [Fact]
-    public void Attack_PX_spam_makes_this_peer_dial_a_limited_number_per_heartbeat()
+    public void PX_spam_triggers_a_limited_number_of_dials_per_heartbeat()
     {
         Use(Parameters with { Score = new PeerScoreParameters { AppSpecificScore = _ => 10 } });
         AddSubscribers(20);

@@ -10,7 +10,7 @@ public class GossipSubV12Tests : RouterFixture
     [Theory]
     [InlineData(Large - 1, false)]
     [InlineData(Large, true)]
-    public void A_large_message_is_refused_at_once_by_telling_the_mesh_but_not_its_bringer_nor_its_author(int size, bool told)
+    public void Large_message_triggers_an_immediate_IDONTWANT_to_the_mesh_except_sender_and_author(int size, bool told)
     {
         Use(Parameters, topic => topic == Topic);
         AddSubscribers(4, version: GossipSubVersion.V12);
@@ -31,7 +31,7 @@ public class GossipSubV12Tests : RouterFixture
     }
 
     [Fact]
-    public void A_message_is_not_forwarded_to_a_peer_that_refused_it_while_it_was_judged_nor_sent_when_it_asks()
+    public void Message_is_not_forwarded_or_served_to_a_peer_that_sent_IDONTWANT_during_validation()
     {
         Use(Parameters, topic => topic == Topic);
         AddSubscribers(3, version: GossipSubVersion.V12);
@@ -45,7 +45,7 @@ public class GossipSubV12Tests : RouterFixture
     }
 
     [Fact]
-    public void A_refusal_in_the_same_rpc_as_messages_holds_for_them_already()
+    public void IDONTWANT_suppresses_only_the_listed_message_of_a_multi_message_RPC()
     {
         AddSubscribers(2, version: GossipSubVersion.V12);
         Subscribe();
@@ -56,7 +56,7 @@ public class GossipSubV12Tests : RouterFixture
     }
 
     [Fact]
-    public void A_refusal_is_forgotten_after_three_heartbeats()
+    public void IDONTWANT_expires_after_three_heartbeats()
     {
         AddSubscribers(2, version: GossipSubVersion.V12);
         Subscribe();

@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 public class MeshProtectionTests
 {
     [Fact]
-    public async Task Peers_of_a_mesh_are_protected_until_they_leave_it()
+    public async Task Mesh_peer_is_protected_until_it_leaves_the_mesh()
     {
         var network = new InMemoryNetwork();
         var (here, there) = (network.Add(1), network.Add(2));

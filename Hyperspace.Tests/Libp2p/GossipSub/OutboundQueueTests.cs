@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 public class OutboundQueueTests
 {
     [Fact]
-    public void Control_goes_before_messages()
+    public void Control_frames_are_dequeued_before_messages()
     {
         var queue = new OutboundQueue(1000, 1000);
         var message = GossipKeys.Message(1, "t", 1);
@@ -21,7 +21,7 @@ public class OutboundQueueTests
     }
 
     [Fact]
-    public void When_full_messages_and_gossip_are_dropped_before_control_and_counted()
+    public void Full_queue_drops_messages_and_gossip_before_control_and_counts_the_drops()
     {
         var queue = new OutboundQueue(200, 100);
         Assert.True(queue.Enqueue(GossipKeys.Message(1, "t", 1)));
@@ -34,7 +34,7 @@ public class OutboundQueueTests
     }
 
     [Fact]
-    public async Task What_the_peer_no_longer_wants_is_passed_over_makes_room_and_is_not_counted_as_dropped()
+    public async Task Withdrawn_message_is_skipped_frees_capacity_and_is_not_counted_as_dropped()
     {
         var messages = Enumerable.Range(0, 3).Select(i => GossipKeys.Message(1, "t", (ulong)i)).ToArray();
         var queue = new OutboundQueue(messages.Sum(m => m.Encoded.Length), 100);
@@ -53,7 +53,7 @@ public class OutboundQueueTests
     }
 
     [Fact]
-    public void A_message_larger_than_the_whole_queue_still_goes_when_it_is_alone()
+    public void Message_larger_than_the_capacity_is_accepted_by_an_empty_queue()
     {
         var queue = new OutboundQueue(10, 10);
         Assert.True(queue.Enqueue(GossipKeys.Message(1, "t", 1, new byte[100])));
@@ -61,7 +61,7 @@ public class OutboundQueueTests
     }
 
     [Fact]
-    public void Room_is_reported_when_the_queue_is_half_empty_again()
+    public void Capacity_is_signaled_when_the_queue_drains_to_half()
     {
         var queue = new OutboundQueue(1000, 10);
         Assert.True(queue.RoomAsync().IsCompleted);

@@ -11,7 +11,7 @@ public class PeerScoreProperties
     private static readonly string[] Topics = ["a", "b", "c"];
 
     [Property(MaxTest = 200)]
-    public void The_score_is_the_sum_of_its_parts_each_of_the_sign_of_its_weight_and_topics_keep_their_cap(NonNegativeInt seed)
+    public void Score_is_the_sum_of_its_components_and_each_component_stays_within_its_bounds(NonNegativeInt seed)
     {
         foreach (var scores in Run(seed.Get, new Random(seed.Get).Next(1, 400)))
         {
@@ -37,7 +37,7 @@ public class PeerScoreProperties
     }
 
     [Property(MaxTest = 100)]
-    public void What_is_left_alone_decays_to_nothing(NonNegativeInt seed)
+    public void Counters_decay_to_zero_without_activity(NonNegativeInt seed)
     {
         var now = 1_000_000L;
         var scores = Run(seed.Get, 200).Last();
@@ -51,7 +51,7 @@ public class PeerScoreProperties
     }
 
     [Property(MaxTest = 200)]
-    public void Leaving_and_coming_back_never_betters_a_score(NonNegativeInt seed)
+    public void Reconnecting_never_raises_a_score_above_zero_or_its_previous_value(NonNegativeInt seed)
     {
         var now = 1_000_000L;
         var scores = Run(seed.Get, 200).Last();

@@ -20,7 +20,7 @@ public class PeerScoreTests
     private long _now = 1000;
 
     [Fact]
-    public void P1_time_in_the_mesh_counts_in_quanta_up_to_the_cap_and_ends_with_the_prune()
+    public void P1_time_in_mesh_accrues_in_quanta_up_to_the_cap_and_resets_on_prune()
     {
         var (score, peer) = Start(Nothing with { TimeInMeshWeight = 0.5, TimeInMeshQuantum = TimeSpan.FromSeconds(1), TimeInMeshCap = 5 });
         score.Grafted(peer, Topic, _now);
@@ -33,7 +33,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P2_who_brings_a_message_first_gains_up_to_the_cap()
+    public void P2_first_deliveries_raise_the_score_up_to_the_cap()
     {
         var (score, peer) = Start(Nothing with { FirstDeliveriesWeight = 2, FirstDeliveriesCap = 3, FirstDeliveriesDecay = 0.5 });
         for (var i = 0; i < 5; i++)
@@ -47,7 +47,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P3_a_mesh_peer_that_brings_too_little_loses_the_square_once_it_is_active()
+    public void P3_mesh_delivery_deficit_is_squared_after_the_activation_time()
     {
         var (score, peer) = Start(
             Nothing with
@@ -73,7 +73,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P3_copies_count_while_the_message_is_judged_and_within_the_window_after_it_once_each_and_not_later()
+    public void P3_duplicate_counts_once_per_peer_during_validation_or_within_the_delivery_window()
     {
         var weights = Nothing with { MeshDeliveriesWeight = -1, MeshDeliveriesDecay = 1, MeshDeliveriesWindow = TimeSpan.FromMilliseconds(10) };
         var score = new PeerScore(Of(weights));
@@ -91,7 +91,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P3b_the_deficit_stays_with_a_peer_that_leaves_the_mesh_and_decays()
+    public void P3b_deficit_persists_after_a_prune_and_decays()
     {
         var (score, peer) = Start(
             Nothing with
@@ -113,7 +113,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P4_all_who_brought_an_invalid_message_lose_the_square_also_while_it_was_judged()
+    public void P4_invalid_message_count_is_squared_for_every_sender_including_during_validation()
     {
         var score = new PeerScore(new PeerScoreParameters());
         var (first, second) = (score.Connect(GossipKeys.Peer(1), null), score.Connect(GossipKeys.Peer(2), null));
@@ -128,7 +128,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void A_message_that_is_ignored_neither_helps_nor_hurts_anybody()
+    public void Ignored_message_does_not_affect_the_score()
     {
         var (score, peer) = Start(Nothing with { FirstDeliveriesWeight = 1, InvalidMessagesWeight = -1 });
         score.Pending(peer, Key(1));
@@ -138,7 +138,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P5_the_application_is_asked_anew_at_each_decay()
+    public void P5_application_score_is_refreshed_at_each_decay()
     {
         var opinion = 2.0;
         var score = new PeerScore(new PeerScoreParameters { AppSpecificScore = _ => opinion });
@@ -155,7 +155,7 @@ public class PeerScoreTests
     [InlineData("127.0.0.1", 0)]
     [InlineData("::1", 0)]
     [InlineData("198.51.100.9", 0)]
-    public void P6_peers_of_one_address_over_the_threshold_weigh_on_all_of_them_unless_it_is_whitelisted(string address, double expected)
+    public void P6_colocation_above_the_threshold_penalizes_all_peers_unless_the_IP_is_whitelisted(string address, double expected)
     {
         var defaults = new PeerScoreParameters();
         var score = new PeerScore(defaults with { ColocationWhitelist = [.. defaults.ColocationWhitelist, IPNetwork.Parse("198.51.100.0/24")] });
@@ -168,7 +168,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P6_addresses_of_one_ipv6_network_are_one()
+    public void P6_addresses_in_one_IPv6_network_count_as_one_address()
     {
         var score = new PeerScore(new PeerScoreParameters());
         var peers = Enumerable.Range(1, 11).Select(i => score.Connect(GossipKeys.Peer(i), IPAddress.Parse($"2001:db8:0:1::{i}"))).ToArray();
@@ -176,7 +176,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P6_who_leaves_in_debt_stays_counted()
+    public void P6_disconnected_peer_with_a_negative_score_still_counts_toward_colocation()
     {
         var score = new PeerScore(new PeerScoreParameters());
         var address = IPAddress.Parse("203.0.113.7");
@@ -191,7 +191,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void P7_misbehaviour_over_the_threshold_costs_the_square()
+    public void P7_behavior_penalty_above_the_threshold_is_squared()
     {
         var score = new PeerScore(new PeerScoreParameters { BehaviourThreshold = 2 });
         var peer = score.Connect(GossipKeys.Peer(1), null);
@@ -203,7 +203,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void What_topics_add_is_capped_but_not_what_they_take()
+    public void Topic_score_cap_limits_gains_but_not_penalties()
     {
         var parameters = new PeerScoreParameters
         {
@@ -222,7 +222,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void Debts_wait_for_their_owner_and_merits_do_not()
+    public void Penalties_are_retained_after_a_disconnect_and_rewards_are_not()
     {
         var (score, peer) = Start(Nothing with { FirstDeliveriesWeight = 1, InvalidMessagesWeight = -1 });
         Accept(score, peer, 1);
@@ -235,7 +235,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void Debts_are_forgotten_after_the_retention_and_never_more_than_so_many_are_kept()
+    public void Retained_penalties_expire_and_are_limited_in_number()
     {
         var score = new PeerScore(new PeerScoreParameters { MaxRetained = 5 });
         for (var i = 1; i <= 8; i++)
@@ -253,7 +253,7 @@ public class PeerScoreTests
     }
 
     [Fact]
-    public void Who_leaves_before_the_verdict_is_held_to_it_when_it_comes_back()
+    public void Peer_that_disconnects_during_validation_is_still_penalized()
     {
         var score = new PeerScore(new PeerScoreParameters());
         var peer = score.Connect(GossipKeys.Peer(1), null);

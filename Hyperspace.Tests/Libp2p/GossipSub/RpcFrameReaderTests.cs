@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Libp2p.GossipSub;
 public class RpcFrameReaderTests
 {
     [Property(MaxTest = 60)]
-    public void Frames_come_out_whole_however_the_stream_is_cut(NonNegativeInt seed)
+    public void Frames_are_read_intact_for_any_chunk_size(NonNegativeInt seed)
     {
         var random = new Random(seed.Get);
         var frames = Enumerable
@@ -31,14 +31,14 @@ public class RpcFrameReaderTests
     }
 
     [Fact]
-    public void A_frame_over_the_limit_is_refused_at_its_prefix()
+    public void Frame_over_the_limit_is_rejected_at_its_length_prefix()
     {
         using var reader = new RpcFrameReader(new Pieces(Framed(new byte[1001])[..2], new Random(1)), 1000);
         Assert.Throws<InvalidDataException>(() => Read(reader));
     }
 
     [Fact]
-    public void A_long_prefix_alone_takes_no_memory()
+    public void Large_length_prefix_alone_does_not_allocate_a_large_buffer()
     {
         var prefix = new byte[10];
         var length = Varint.Write(prefix, (4UL << 20) - 1);

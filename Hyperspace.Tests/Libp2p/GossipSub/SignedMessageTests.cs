@@ -20,7 +20,7 @@ public class SignedMessageTests
     [Theory]
     [InlineData(JsEmpty, "", 0x18ea89dafed7df01UL)]
     [InlineData(JsHello, "hello mesh", 0x18ea89dafed7df02UL)]
-    public void A_message_that_js_signed_is_read_and_its_signature_holds(string hex, string data, ulong sequence)
+    public void Message_signed_by_js_libp2p_is_parsed_and_verified(string hex, string data, ulong sequence)
     {
         using var keys = KeyPair.FromSeed(Seed);
         var bytes = Convert.FromHexString(hex);
@@ -36,7 +36,7 @@ public class SignedMessageTests
     [Theory]
     [InlineData(JsEmpty, "", 0x18ea89dafed7df01UL)]
     [InlineData(JsHello, "hello mesh", 0x18ea89dafed7df02UL)]
-    public void What_this_peer_signs_is_byte_for_byte_what_js_signs_but_for_the_key_which_the_id_carries(string hex, string data, ulong sequence)
+    public void Signed_message_matches_js_libp2p_except_for_the_redundant_key_field(string hex, string data, ulong sequence)
     {
         using var keys = KeyPair.FromSeed(Seed);
         var message = SignedMessage.Sign(keys, Author.Of(keys), "hyperspace/tasks/demo", System.Text.Encoding.UTF8.GetBytes(data), sequence);
@@ -44,7 +44,7 @@ public class SignedMessageTests
     }
 
     [Fact]
-    public void The_message_id_has_js_form_by_default_and_the_specifications_form_on_request()
+    public void Message_id_has_the_js_libp2p_form_by_default_and_the_specification_form_on_request()
     {
         var bytes = Convert.FromHexString(JsHello);
         Assert.Equal(JsHelloId, Convert.ToHexStringLower(SignedMessage.Parse(bytes, new TopicTable(), 256, MessageIdForm.KeyAndSequence)!.Id.Span));
@@ -52,7 +52,7 @@ public class SignedMessageTests
     }
 
     [Fact]
-    public void Every_single_bit_that_is_flipped_makes_a_message_invalid_unreadable_or_of_an_unknown_author()
+    public void Any_flipped_bit_makes_a_message_invalid_unparsable_or_unsupported()
     {
         var message = GossipKeys.Message(1, "t", 5, "payload"u8);
         var bytes = message.Encoded.ToArray();
@@ -67,7 +67,7 @@ public class SignedMessageTests
     }
 
     [Fact]
-    public void A_key_that_is_not_the_authors_makes_a_message_invalid()
+    public void Key_that_does_not_match_the_author_makes_a_message_invalid()
     {
         var bytes = Convert.FromHexString(JsHello);
         bytes[^1] ^= 1;
@@ -75,7 +75,7 @@ public class SignedMessageTests
     }
 
     [Fact]
-    public void Unknown_and_reordered_fields_do_not_travel_on_and_do_not_break_the_signature()
+    public void Unknown_and_reordered_fields_are_normalized_and_the_signature_stays_valid()
     {
         var js = Convert.FromHexString(JsHello);
         byte[] odd = [.. js[^KeyFieldLength..], .. js[..^KeyFieldLength], 0x7a, 0x03, 1, 2, 3];
@@ -85,7 +85,7 @@ public class SignedMessageTests
     }
 
     [Fact]
-    public void Absent_data_is_read_as_empty()
+    public void Missing_data_field_is_read_as_empty()
     {
         using var keys = KeyPair.FromSeed(Seed);
         // The message and its signature cover only from, seqno and topic.
@@ -98,7 +98,7 @@ public class SignedMessageTests
     }
 
     [Property(MaxTest = 50)]
-    public void Signed_messages_survive_the_wire(NonEmptyString topic, byte[] data, ulong sequence)
+    public void Signed_message_round_trips(NonEmptyString topic, byte[] data, ulong sequence)
     {
         var name = topic.Get.Length > 60 ? topic.Get[..60] : topic.Get;
         if (System.Text.Encoding.UTF8.GetString(System.Text.Encoding.UTF8.GetBytes(name)) != name)

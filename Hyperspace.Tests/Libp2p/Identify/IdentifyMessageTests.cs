@@ -19,7 +19,7 @@ public class IdentifyMessageTests : IDisposable
     }
 
     [Fact]
-    public void What_is_encoded_is_decoded_again()
+    public void Identify_message_round_trips()
     {
         var sent = new IdentifyMessage([Here, There], ["/a/1", "/b/1"], There, "agent/1", 7);
         var received = IdentifyMessage.Decode(sent.Encode(_keys), _keys.PeerId);
@@ -29,7 +29,7 @@ public class IdentifyMessageTests : IDisposable
     }
 
     [Fact]
-    public void A_signed_record_outranks_the_unsigned_addresses_and_a_forged_one_counts_as_none()
+    public void Signed_record_overrides_unsigned_addresses_and_a_forged_record_is_ignored()
     {
         var message = Wire.Identify.Parser.ParseFrom(new IdentifyMessage([Here], [], null, null, 9).Encode(_keys));
         message.ListenAddrs.Clear();
@@ -47,7 +47,7 @@ public class IdentifyMessageTests : IDisposable
     }
 
     [Fact]
-    public void A_message_about_another_peer_is_refused()
+    public void Message_for_another_peer_is_rejected()
     {
         using var other = KeyPair.Generate();
         var bytes = new IdentifyMessage([Here], [], null, null, 1).Encode(other);
@@ -55,7 +55,7 @@ public class IdentifyMessageTests : IDisposable
     }
 
     [Fact]
-    public void Addresses_that_cannot_be_read_and_protocols_past_the_bound_are_left_out()
+    public void Invalid_addresses_and_protocols_over_the_limit_are_skipped()
     {
         var message = new Wire.Identify();
         message.ListenAddrs.Add(ByteString.CopyFrom(0xff, 0xff, 0x7f));
@@ -69,7 +69,7 @@ public class IdentifyMessageTests : IDisposable
     }
 
     [Fact]
-    public void Random_and_mutated_bytes_raise_only_the_protocols_own_error()
+    public void Random_and_mutated_bytes_throw_only_IdentifyException()
     {
         var random = new Random(6);
         var good = new IdentifyMessage([Here, There], ["/a/1"], There, "agent/1", 7).Encode(_keys);

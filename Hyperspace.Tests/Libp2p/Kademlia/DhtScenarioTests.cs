@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Libp2p.Kademlia;
 public class DhtScenarioTests
 {
     [Fact]
-    public void Without_churn_every_value_is_found_within_the_bound_of_hops_and_the_same_seed_shows_the_same()
+    public void Without_churn_every_value_is_found_within_the_hop_bound_and_runs_are_deterministic()
     {
         var scenario = new DhtScenario { Peers = 100, Lookups = 40 };
         var report = scenario.Run();

@@ -23,7 +23,7 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task In_a_chain_of_ten_everyone_finds_providers_records_and_peers()
+    public async Task Every_peer_in_a_chain_of_ten_finds_providers_records_and_peers()
     {
         await ChainAsync(10);
         var key = Peers.Multihash("hyperspace/cap/search");
@@ -46,7 +46,7 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_record_outlives_the_peer_that_put_it()
+    public async Task Record_is_available_after_its_publisher_stops()
     {
         await ChainAsync(4);
         await _peers[0].Dht.PutValueAsync("/t/x"u8.ToArray(), "+1"u8.ToArray());
@@ -56,7 +56,7 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_is_found_although_it_serves_nothing()
+    public async Task Peer_in_client_mode_can_be_found()
     {
         await ChainAsync(3);
         var client = await StartAsync(KademliaMode.Client);
@@ -68,7 +68,7 @@ public sealed class KademliaLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Two_peers_answer_each_other_at_once_and_misses_end_quickly()
+    public async Task Lookups_between_two_peers_complete_quickly_including_misses()
     {
         await ChainAsync(2);
         var watch = Stopwatch.StartNew();

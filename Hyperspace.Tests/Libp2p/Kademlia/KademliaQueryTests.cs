@@ -18,7 +18,7 @@ public class KademliaQueryTests
     };
 
     [Fact]
-    public void In_a_network_of_two_hundred_every_lookup_finds_the_closest_in_few_hops()
+    public void Lookup_among_200_peers_finds_the_closest_peers_in_few_hops()
     {
         var net = new DhtNetwork(1);
         net.Join(200);
@@ -41,7 +41,7 @@ public class KademliaQueryTests
     }
 
     [Fact]
-    public void With_a_third_of_the_network_down_lookups_still_find_the_closest_that_live()
+    public void Lookup_finds_the_closest_live_peers_when_a_third_of_the_network_is_down()
     {
         var net = new DhtNetwork(3);
         net.Join(150);
@@ -65,7 +65,7 @@ public class KademliaQueryTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void Poisoned_closer_peers_invented_ones_cannot_lead_a_query_on(int paths)
+    public void Poisoned_closer_peers_that_do_not_exist_cannot_extend_a_query_past_its_limits(int paths)
     {
         var net = new DhtNetwork(5, options: new() { DisjointPaths = paths });
         net.Join(30);
@@ -91,7 +91,7 @@ public class KademliaQueryTests
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
-    public void Poisoned_closer_peers_of_one_path_do_not_end_another(int paths, bool reached)
+    public void Poisoned_closer_peers_on_one_path_do_not_end_another_path(int paths, bool reached)
     {
         var now = Peers.Start;
         var byDistance = Enumerable.Range(1, 300).Select(Peers.Number).OrderBy(p => DhtKey.Of(p).DistanceTo(default)).ToList();
@@ -123,7 +123,7 @@ public class KademliaQueryTests
     }
 
     [Fact]
-    public void A_reply_may_name_k_peers_and_no_more_are_heard_of()
+    public void Only_the_first_K_peers_of_a_response_are_used()
     {
         var now = Peers.Start;
         var query = new KademliaQuery(default, Peers.Number(0), Limits with { Alpha = 100, MaxPeers = 600, MaxRequests = 600 }, now);
@@ -135,7 +135,7 @@ public class KademliaQueryTests
 
     /// <summary>Checks the query's invariants for any sequence of responses, failures, ticks and duplicates, on one to five paths.</summary>
     [Property(MaxTest = 200)]
-    public Property A_query_asks_each_peer_once_at_most_alpha_at_a_time_and_ends_with_the_closest_that_answered() =>
+    public Property Query_contacts_each_peer_once_respects_alpha_and_returns_the_closest_responders() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
         {
             var random = new Random(seed);
@@ -206,7 +206,7 @@ public class KademliaQueryTests
     /// Each path has its own set of peers, and responses list only peers from that set. A path that crossed into another set would query the wrong peer.
     /// </summary>
     [Property(MaxTest = 100)]
-    public Property Disjoint_paths_share_no_peer_and_a_path_goes_on_only_with_what_it_was_told() =>
+    public Property Disjoint_paths_share_no_peers_and_follow_only_their_own_responses() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
         {
             var random = new Random(seed);
@@ -248,7 +248,7 @@ public class KademliaQueryTests
         });
 
     [Fact]
-    public void Silent_peers_are_given_up_after_the_time_out_and_the_query_after_its_own()
+    public void Unresponsive_peers_and_the_query_time_out_independently()
     {
         var now = Peers.Start;
         var query = new KademliaQuery(default, Peers.Number(0), Limits with { QueryTimeout = TimeSpan.FromSeconds(15) }, now);
@@ -262,7 +262,7 @@ public class KademliaQueryTests
     }
 
     [Fact]
-    public void With_nobody_to_ask_a_query_ends_at_once()
+    public void Query_without_peers_finishes_immediately()
     {
         var query = new KademliaQuery(default, Peers.Number(0), Limits, Peers.Start);
         Assert.Equal(QueryEnd.Converged, Assert.IsType<QueryEffect.Finished>(Assert.Single(query.Start([Peers.Number(0)], Peers.Start))).Why);

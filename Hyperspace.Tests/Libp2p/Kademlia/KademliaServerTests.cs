@@ -35,7 +35,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void The_closest_are_named_with_addresses_and_without_the_sender_and_itself()
+    public void Find_node_returns_the_closest_peers_with_addresses_excluding_sender_and_self()
     {
         var reply = _server.Handle(KademliaMessages.FindNode([1, 2, 3]), Sender, Now).Reply!;
         var named = KademliaMessages.FromWire(reply.CloserPeers, 100, 8);
@@ -45,7 +45,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void A_peer_names_itself_and_a_client_that_it_knows_when_they_are_sought()
+    public void Find_node_returns_the_local_peer_or_a_known_client_when_it_is_the_target()
     {
         var reply = _server.Handle(KademliaMessages.FindNode(Self.Bytes.Span), Sender, Now).Reply!;
         Assert.Equal(Self.Bytes.ToArray(), reply.CloserPeers[0].Id.ToByteArray());
@@ -55,7 +55,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void A_put_record_is_echoed_and_got_back()
+    public void Put_record_is_echoed_and_can_be_retrieved_until_it_expires()
     {
         var put = KademliaMessages.PutValue("/t/a"u8, "+1"u8, Now);
         Assert.Equal(put, _server.Handle(put, Sender, Now).Reply);
@@ -69,7 +69,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void A_worse_record_does_not_replace_a_better_one_and_is_told_so()
+    public void Put_of_a_worse_record_returns_the_better_stored_record()
     {
         _server.Handle(KademliaMessages.PutValue("/t/a"u8, "+2"u8, Now), Sender, Now);
         var reply = _server.Handle(KademliaMessages.PutValue("/t/a"u8, "+1"u8, Now), Sender, Now).Reply!;
@@ -85,7 +85,7 @@ public class KademliaServerTests
     [InlineData("//a", "+1")]
     [InlineData("/t", "+1")]
     [InlineData("/t/a", "+0000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000")]
-    public void Records_without_validator_or_refused_by_it_are_refused(string key, string value)
+    public void Invalid_record_or_record_without_a_validator_is_rejected(string key, string value)
     {
         var put = KademliaMessages.PutValue(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value), Now);
         Assert.NotNull(_server.Handle(put, Sender, Now).Refusal);
@@ -93,7 +93,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void A_record_under_another_key_than_the_messages_is_refused()
+    public void Put_with_a_mismatched_key_or_no_record_is_rejected()
     {
         var put = KademliaMessages.PutValue("/t/a"u8, "+1"u8, Now);
         put.Key = ByteString.CopyFromUtf8("/t/b");
@@ -103,7 +103,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void Only_the_sender_can_be_announced_and_only_with_an_address()
+    public void Provider_is_stored_only_if_it_is_the_sender_and_has_an_address()
     {
         var key = Peers.Multihash("x");
         Announce(Peers.Number(2), 1);
@@ -128,7 +128,7 @@ public class KademliaServerTests
     [InlineData("0001-01-01T00:00:00.000000000Z")]
     [InlineData("yesterday")]
     [InlineData("")]
-    public void Record_time_skew_what_a_putter_says_of_the_time_counts_for_nothing(string time)
+    public void Record_time_skew_is_ignored_in_favor_of_the_local_clock(string time)
     {
         var put = KademliaMessages.PutValue("/t/a"u8, "+1"u8, Now);
         put.Record.TimeReceived = time;
@@ -145,7 +145,7 @@ public class KademliaServerTests
     [InlineData(1, true)]
     [InlineData(512, true)]
     [InlineData(513, false)]
-    public void Key_sizes_beyond_the_bounds_are_refused_for_every_request(int size, bool taken)
+    public void Key_size_out_of_range_is_rejected_for_every_query_type(int size, bool taken)
     {
         foreach (var type in (MessageType[])[MessageType.FindNode, MessageType.GetValue, MessageType.GetProviders])
         {
@@ -154,7 +154,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void Value_flood_a_peer_that_asks_too_often_is_refused_and_others_are_served()
+    public void Value_flood_is_rate_limited_per_peer()
     {
         var server = new KademliaServer(
             Self,
@@ -177,7 +177,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void A_record_that_its_validator_takes_no_longer_is_not_given_out()
+    public void Record_that_no_longer_validates_is_removed_and_not_returned()
     {
         var fickle = new FickleValidator();
         var server = new KademliaServer(
@@ -192,7 +192,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void Providers_with_long_addresses_make_no_answer_that_nobody_would_read()
+    public void Response_with_long_provider_addresses_stays_within_the_message_size_limit()
     {
         var key = Peers.Multihash("x");
         var options = new KademliaOptions();
@@ -209,7 +209,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void A_snapshot_of_the_table_is_read_back_within_its_bounds_and_damage_reads_as_nobody()
+    public void Routing_table_snapshot_is_bounded_and_a_corrupt_snapshot_decodes_as_empty()
     {
         var peers = Enumerable
             .Range(0, 400)
@@ -232,10 +232,10 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void A_ping_is_echoed() => Assert.Equal(KademliaMessages.Ping(), _server.Handle(KademliaMessages.Ping(), Sender, Now).Reply);
+    public void Ping_is_echoed() => Assert.Equal(KademliaMessages.Ping(), _server.Handle(KademliaMessages.Ping(), Sender, Now).Reply);
 
     [Fact]
-    public void Bad_peers_in_a_message_are_skipped_and_the_rest_is_read()
+    public void Invalid_and_duplicate_peers_in_a_message_are_skipped()
     {
         var message = new Message();
         message.CloserPeers.Add(new Peer { Id = ByteString.CopyFrom(1, 2, 3) });
@@ -251,7 +251,7 @@ public class KademliaServerTests
     }
 
     [Fact]
-    public void Damaged_messages_are_parse_errors_or_get_an_answer_or_a_refusal()
+    public void Corrupted_message_yields_a_parse_error_a_response_or_a_refusal()
     {
         var random = new Random(11);
         var originals = new[]

@@ -25,7 +25,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Alone_a_peer_finds_what_it_holds_itself_and_announces_it_to_the_first_peer_it_meets()
+    public async Task Isolated_peer_finds_its_local_records_and_announces_them_to_the_first_connected_peer()
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2);
@@ -49,7 +49,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Providers_are_announced_again_before_they_expire_until_they_are_withdrawn()
+    public async Task Provider_records_are_republished_before_expiry_until_withdrawn()
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2);
@@ -75,7 +75,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_best_value_wins_and_holders_of_worse_ones_are_corrected()
+    public async Task Get_returns_the_best_value_and_updates_peers_with_worse_values()
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2);
@@ -90,7 +90,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_put_that_is_refused_or_worse_than_what_is_held_says_so()
+    public async Task Put_of_an_invalid_or_worse_value_throws()
     {
         var (_, dht) = Start(1);
         await Assert.ThrowsAsync<ArgumentException>(() => dht.PutValueAsync("/t/x"u8.ToArray(), "bad"u8.ToArray()));
@@ -101,7 +101,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Clients_ask_but_stand_in_no_table()
+    public async Task Client_can_query_but_is_not_added_to_routing_tables()
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2, KademliaMode.Client);
@@ -113,7 +113,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_peer_that_falls_silent_is_given_up_and_the_search_ends()
+    public async Task Search_ends_when_an_unresponsive_peer_times_out()
     {
         var (a, dhtA) = Start(1);
         var silent = _network.Add(2);
@@ -129,7 +129,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_idle_stream_is_closed_and_a_malformed_one_reset()
+    public async Task Idle_stream_is_closed_and_a_malformed_stream_is_reset()
     {
         var (a, _) = Start(1);
         var (b, _) = Start(2);
@@ -153,7 +153,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_that_becomes_a_client_leaves_the_tables_and_answers_no_more_until_it_serves_again()
+    public async Task Server_switched_to_client_mode_leaves_routing_tables_until_it_switches_back()
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2);
@@ -178,7 +178,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Requests_to_one_peer_go_over_one_stream()
+    public async Task Requests_to_one_peer_reuse_one_stream()
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2);
@@ -201,7 +201,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stream_that_the_other_side_closed_meanwhile_is_no_failure()
+    public async Task Request_succeeds_after_the_remote_closed_the_cached_stream()
     {
         var (a, dhtA) = Start(1);
         var other = _network.Add(2);
@@ -224,7 +224,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_peer_that_goes_on_returning_bad_records_is_shunned_and_what_it_says_is_not_followed()
+    public async Task Peer_that_repeatedly_returns_invalid_records_is_excluded_and_its_closer_peers_are_ignored()
     {
         var (a, dhtA) = Start(1, change: o => o with { ToleratedOffences = 2 });
         var liar = _network.Add(2);
@@ -258,7 +258,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_first_value_comes_while_others_are_still_silent()
+    public async Task Search_yields_the_first_value_without_waiting_for_unresponsive_peers()
     {
         var (a, dhtA) = Start(1);
         var (b, dhtB) = Start(2);
@@ -284,7 +284,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task No_more_requests_are_under_way_at_once_than_allowed()
+    public async Task Concurrent_requests_do_not_exceed_the_limit()
     {
         var (a, dhtA) = Start(1, change: o => o with { MaxConcurrentRequests = 2 });
         var (running, most) = (0, 0);
@@ -318,7 +318,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_saved_table_is_verified_before_it_counts_and_leads_back_into_the_network()
+    public async Task Saved_routing_table_is_verified_and_used_to_rejoin_the_network()
     {
         var store = new MemoryTableStore();
         var (b, dhtB) = Start(2);
@@ -338,7 +338,7 @@ public sealed class KademliaServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_table_that_cannot_be_read_or_saved_stops_nobody_and_an_empty_one_is_not_saved()
+    public async Task Routing_table_store_failures_are_tolerated_and_an_empty_table_is_not_saved()
     {
         var broken = new MemoryTableStore { Broken = true };
         var (_, dht) = Start(1, store: broken);

@@ -19,7 +19,7 @@ public class RoutingTableTests
         .ToArbitrary();
 
     [Property(MaxTest = 60)]
-    public Property Buckets_never_overflow_and_hold_each_peer_once() => Prop.ForAll(Steps, steps =>
+    public Property Buckets_never_overflow_and_contain_each_peer_once() => Prop.ForAll(Steps, steps =>
         {
             var table = Run(steps);
             var entries = table.Entries.ToList();
@@ -32,7 +32,7 @@ public class RoutingTableTests
         });
 
     [Property(MaxTest = 60)]
-    public Property The_closest_are_those_that_a_full_search_finds() =>
+    public Property Closest_peers_match_an_exhaustive_search() =>
         Prop.ForAll(Steps, Gen.Choose(0, 5000).ToArbitrary(), Gen.Choose(1, 30).ToArbitrary(), (steps, target, count) =>
         {
             var table = Run(steps);
@@ -41,7 +41,7 @@ public class RoutingTableTests
         });
 
     [Property(MaxTest = 60)]
-    public Property A_newcomer_never_displaces_a_peer_that_answers() => Prop.ForAll(Steps, Gen.Choose(200, 400).ToArbitrary(), (steps, newcomer) =>
+    public Property New_peer_never_evicts_a_responsive_peer() => Prop.ForAll(Steps, Gen.Choose(200, 400).ToArbitrary(), (steps, newcomer) =>
         {
             var before = Run(steps);
             var after = before.Seen(Peers.Number(newcomer), null, Peers.Start.AddDays(1));
@@ -49,7 +49,7 @@ public class RoutingTableTests
         });
 
     [Fact]
-    public void A_full_bucket_doubts_its_least_recently_seen_and_the_newest_that_waits_takes_its_place()
+    public void Full_bucket_replaces_its_least_recently_seen_peer_with_the_newest_candidate_on_failure()
     {
         var crowd = Enumerable.Range(1, 100).Select(Peers.Number).Where(p => SelfKey.CommonPrefixLength(DhtKey.Of(p)) == 0).Take(BucketSize + 2).ToList();
         var table = new RoutingTable(SelfKey, new() { BucketSize = BucketSize });
@@ -83,7 +83,7 @@ public class RoutingTableTests
     }
 
     [Fact]
-    public void Eclipse_by_ground_ids_one_ip_group_gets_few_places_however_many_ids_it_has()
+    public void Eclipse_by_ground_ids_is_limited_to_three_entries_per_IP_group()
     {
         var now = Peers.Start;
         var table = new RoutingTable(SelfKey, new());
@@ -107,7 +107,7 @@ public class RoutingTableTests
     }
 
     [Fact]
-    public void A_peer_that_moves_into_a_crowded_group_loses_its_place()
+    public void Peer_that_moves_into_a_full_IP_group_is_removed()
     {
         var (crowded, other) = (AddressBlock.Of(IPAddress.Parse("203.0.113.7")), AddressBlock.Of(IPAddress.Parse("198.51.100.1")));
         var table = new RoutingTable(SelfKey, new() { MaxPerIpGroup = 1 });
@@ -129,7 +129,7 @@ public class RoutingTableTests
     [InlineData("203.0.113.7", "203.0.250.1")]
     [InlineData("2001:db8::1", "2001:db8:ffff::2")]
     [InlineData("::ffff:203.0.1.1", "203.0.2.2")]
-    public void Neighbouring_addresses_are_of_one_group_and_private_ones_of_none(string address, string? neighbour)
+    public void Nearby_addresses_share_an_IP_group_and_private_addresses_have_no_group(string address, string? neighbour)
     {
         var group = AddressBlock.Of(IPAddress.Parse(address));
         Assert.Equal(neighbour is null ? null : AddressBlock.Of(IPAddress.Parse(neighbour)), group);

@@ -13,7 +13,7 @@ public class ValueStoreTests
     private static readonly TimeSpan Ttl = TimeSpan.FromHours(48);
 
     [Property(MaxTest = 100)]
-    public Property A_full_record_store_keeps_the_closest_and_stays_within_its_bounds() => Prop.ForAll(Gen.Choose(0, 500).ArrayOf(80).ToArbitrary(), numbers =>
+    public Property Record_store_stays_within_its_count_and_size_limits() => Prop.ForAll(Gen.Choose(0, 500).ArrayOf(80).ToArbitrary(), numbers =>
         {
             var store = new ValueStore(Self, new(10, 100, 10, 100, Ttl));
             foreach (var n in numbers)
@@ -28,7 +28,7 @@ public class ValueStoreTests
         });
 
     [Fact]
-    public void Records_of_its_own_are_never_pushed_out_nor_expire()
+    public void Local_records_are_never_evicted_and_never_expire()
     {
         var store = new ValueStore(Self, new(3, 1000, 3, 1000, Ttl));
         store.Put(Key(1), "own"u8, null, Peers.Start);
@@ -45,7 +45,7 @@ public class ValueStoreTests
     }
 
     [Fact]
-    public void A_record_lives_for_its_time_and_no_longer()
+    public void Record_expires_after_its_TTL()
     {
         var store = new ValueStore(Self, new(3, 1000, 3, 1000, Ttl));
         store.Put(Key(1), "v"u8, Peers.Number(1), Peers.Start);
@@ -56,7 +56,7 @@ public class ValueStoreTests
     }
 
     [Fact]
-    public void Value_flood_a_peer_that_puts_too_much_pushes_out_only_its_own_records()
+    public void Value_flood_evicts_only_the_records_of_the_flooding_peer()
     {
         var store = new ValueStore(Self, new(1000, 100_000, 5, 200, Ttl));
         store.Put(Key(1000), "honest"u8, Peers.Number(1), Peers.Start);
@@ -75,7 +75,7 @@ public class ValueStoreTests
     }
 
     [Fact]
-    public void A_provider_lives_for_its_time_after_the_last_announcement()
+    public void Provider_expires_one_TTL_after_its_last_announcement()
     {
         var store = new ProviderStore(Self, 10, 10, 10, Ttl);
         store.Add(Key(1), Provider(1), Peers.Start);
@@ -88,7 +88,7 @@ public class ValueStoreTests
     }
 
     [Property(MaxTest = 100)]
-    public Property The_provider_store_stays_within_its_bounds(int seed)
+    public Property Provider_store_stays_within_its_limits(int seed)
     {
         var random = new Random(seed);
         var store = new ProviderStore(Self, maxKeys: 8, maxProvidersPerKey: 3, maxKeysPerProvider: 4, Ttl);

@@ -13,7 +13,7 @@ public class DnsMessageTests
     private static readonly IPAddress Source = IPAddress.Parse("192.168.1.9");
 
     [Fact]
-    public void A_message_is_read_as_it_was_written()
+    public void Message_round_trips()
     {
         var message = new DnsMessage(
             true,
@@ -29,14 +29,14 @@ public class DnsMessageTests
     }
 
     [Fact]
-    public void The_query_has_the_bytes_that_the_standard_says()
+    public void Query_matches_the_standard_wire_format()
     {
         var peer = New(1);
         Assert.Equal("000000000001000000000000045F703270045F756470056C6F63616C00000C0001", Convert.ToHexString(new MdnsResponder(peer, Service, "a").Query()));
     }
 
     [Fact]
-    public void Compressed_names_are_read_and_pointers_that_go_round_or_forward_are_refused()
+    public void Compressed_names_are_read_and_cyclic_or_forward_pointers_are_rejected()
     {
         // The first record uses compression pointers to the question's name. The second record's name points to the first record's target.
         var message = Convert.FromHexString(
@@ -59,7 +59,7 @@ public class DnsMessageTests
     }
 
     [Property(MaxTest = 1000)]
-    public bool Whatever_bytes_come_there_is_a_message_or_the_protocols_error(byte[] bytes, ushort questions, ushort answers)
+    public bool Random_bytes_yield_a_message_or_DnsException(byte[] bytes, ushort questions, ushort answers)
     {
         byte[] header = [0, 0, 0x84, 0, (byte)(questions >> 12), (byte)(questions % 4), 0, (byte)(answers % 8), 0, 0, 0, 0];
         foreach (var message in (byte[][])[bytes, [.. header, .. bytes]])
@@ -78,7 +78,7 @@ public class DnsMessageTests
     }
 
     [Property(MaxTest = 300)]
-    public bool A_changed_or_cut_answer_is_read_or_refused(ushort at, byte value)
+    public bool Mutated_or_truncated_response_is_read_or_throws_DnsException(ushort at, byte value)
     {
         var peer = New(1);
         var responder = new MdnsResponder(peer, Service, "a");
@@ -102,7 +102,7 @@ public class DnsMessageTests
     }
 
     [Fact]
-    public void A_peer_answers_questions_once_a_second_and_the_others_learn_its_addresses()
+    public void Responder_sends_its_addresses_at_most_once_per_second()
     {
         var (us, them) = (New(1), New(2));
         var responder = new MdnsResponder(us, Service, "a");
@@ -124,7 +124,7 @@ public class DnsMessageTests
     }
 
     [Fact]
-    public void Addresses_out_on_the_internet_are_believed_only_of_their_own_host()
+    public void Public_address_is_accepted_only_from_the_host_with_that_IP()
     {
         var (us, them) = (New(1), New(2));
         var answer = DnsWriter.Write(

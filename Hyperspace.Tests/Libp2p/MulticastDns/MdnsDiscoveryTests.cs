@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Libp2p.MulticastDns;
 public class MdnsDiscoveryTests
 {
     [SkippableFact]
-    public async Task Peers_of_one_network_find_each_other_also_amid_nonsense()
+    public async Task Peers_on_one_network_discover_each_other_despite_invalid_packets()
     {
         var options = Multicast.OnLoopback();
         await using var first = await TestSwitch.StartAsync();

@@ -8,14 +8,14 @@ namespace Hyperspace.Tests.Libp2p.Multistream;
 public class MultistreamTests
 {
     [Fact]
-    public void The_dialer_sends_header_and_first_proposal_together_in_the_wire_form()
+    public void Dialer_sends_the_header_and_first_proposal_together()
     {
         var start = new MultistreamDialer(["/noise"]).Start();
         Assert.Equal("\u0013/multistream/1.0.0\n\u0007/noise\n", Encoding.UTF8.GetString(start.Span));
     }
 
     [Fact]
-    public void Dialer_and_listener_settle_on_the_first_protocol_that_both_speak()
+    public void Dialer_and_listener_select_the_first_common_protocol()
     {
         var dialer = new MultistreamDialer(["/a/1", "/b/1", "/c/1"]);
         var listener = new MultistreamListener(p => p is "/b/1" or "/c/1");
@@ -23,7 +23,7 @@ public class MultistreamTests
     }
 
     [Fact]
-    public void A_dialer_whose_proposals_are_all_refused_says_which()
+    public void Dialer_error_lists_all_rejected_protocols()
     {
         var error = Assert.Throws<MultistreamException>(() => Run(new MultistreamDialer(["/a/1", "/b/1"]), new MultistreamListener(_ => false)));
         Assert.Contains("/a/1, /b/1", error.Message, StringComparison.Ordinal);
@@ -34,7 +34,7 @@ public class MultistreamTests
     [InlineData("\u0013/multistream/2.0.0\n")]
     [InlineData("\u0006/noise")]
     [InlineData("\u0000")]
-    public void A_dialer_refuses_answers_that_are_none(string answer)
+    public void Dialer_rejects_an_invalid_response(string answer)
     {
         var dialer = new MultistreamDialer(["/noise"]);
         dialer.Start();
@@ -42,7 +42,7 @@ public class MultistreamTests
     }
 
     [Fact]
-    public void A_token_of_1024_bytes_is_read_and_a_longer_one_refused_at_its_length()
+    public void Token_of_1024_bytes_is_accepted_and_a_longer_token_is_rejected_at_its_length_prefix()
     {
         var longest = "/" + new string('x', SwitchLimits.MultistreamBytes - 2);
         Assert.Equal((longest, longest), Run(new MultistreamDialer([longest]), new MultistreamListener(p => p == longest)));
@@ -51,7 +51,7 @@ public class MultistreamTests
     }
 
     [Fact]
-    public void A_listener_answers_only_so_many_proposals()
+    public void Listener_limits_the_number_of_proposals()
     {
         var writer = new ArrayBufferWriter<byte>();
         MultistreamToken.Write(writer, MultistreamNegotiation.Header);
@@ -64,7 +64,7 @@ public class MultistreamTests
     }
 
     [Fact]
-    public void Random_and_mutated_bytes_raise_only_the_protocols_own_error()
+    public void Random_and_mutated_bytes_throw_only_MultistreamException()
     {
         var random = new Random(2);
         var good = new MultistreamDialer(["/noise", "/x"]).Start().ToArray();

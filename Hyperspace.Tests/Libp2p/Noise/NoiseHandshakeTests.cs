@@ -18,7 +18,7 @@ public class NoiseHandshakeTests : IDisposable
     }
 
     [Fact]
-    public void Both_sides_learn_who_the_other_is()
+    public void Handshake_authenticates_both_peers()
     {
         var (dialer, listener) = Run([Yamux], [Yamux], _bob.PeerId);
         Assert.Equal(_bob.PeerId, dialer.RemotePeer);
@@ -31,7 +31,7 @@ public class NoiseHandshakeTests : IDisposable
     [InlineData(new[] { "/other/1" }, new[] { Yamux }, null)]
     [InlineData(new string[0], new[] { Yamux }, null)]
     [InlineData(new[] { Yamux }, new string[0], null)]
-    public void The_early_muxer_is_the_first_of_the_initiators_that_both_have(string[] initiator, string[] responder, string? muxer)
+    public void Early_muxer_is_the_first_initiator_muxer_that_both_peers_support(string[] initiator, string[] responder, string? muxer)
     {
         var (dialer, listener) = Run(initiator, responder, null);
         Assert.Equal(muxer, dialer.Muxer);
@@ -39,7 +39,7 @@ public class NoiseHandshakeTests : IDisposable
     }
 
     [Fact]
-    public void Another_peer_than_expected_is_refused_by_name()
+    public void Unexpected_remote_peer_is_rejected_and_the_error_names_the_expected_peer()
     {
         using var other = KeyPair.Generate();
         var error = Assert.Throws<NoiseException>(() => Run([Yamux], [Yamux], other.PeerId));
@@ -47,7 +47,7 @@ public class NoiseHandshakeTests : IDisposable
     }
 
     [Fact]
-    public void An_identity_that_did_not_sign_the_static_key_is_refused()
+    public void Identity_that_did_not_sign_the_static_key_is_rejected()
     {
         // Replay the payload of one handshake in another handshake that has a different static key.
         using var first = new NoiseHandshake(false, _bob, [Yamux], null);
@@ -63,7 +63,7 @@ public class NoiseHandshakeTests : IDisposable
     }
 
     [Fact]
-    public void Random_payloads_and_messages_raise_only_the_protocols_own_error()
+    public void Random_payloads_and_messages_throw_only_NoiseException()
     {
         var random = new Random(3);
         for (var i = 0; i < 100; i++)
@@ -90,7 +90,7 @@ public class NoiseHandshakeTests : IDisposable
     }
 
     [Fact]
-    public async Task Frames_of_any_mix_of_sizes_arrive_whole_and_a_flipped_bit_ends_the_channel()
+    public async Task Frames_of_mixed_sizes_arrive_intact_and_a_flipped_bit_fails_the_channel()
     {
         var random = new Random(4);
         var (dialer, listener) = Run([Yamux], [Yamux], null);
@@ -116,7 +116,7 @@ public class NoiseHandshakeTests : IDisposable
     }
 
     [Fact]
-    public async Task Random_frames_raise_only_the_protocols_own_error()
+    public async Task Random_frames_throw_only_NoiseException()
     {
         var random = new Random(8);
         for (var i = 0; i < 100; i++)

@@ -69,7 +69,7 @@ public class NoiseXxTests
     }
 
     [Fact]
-    public void A_handshake_that_was_given_up_leaves_no_trace_in_the_next()
+    public void Abandoned_handshake_does_not_affect_the_next_handshake()
     {
         var abandoned = Side(false);
         abandoned.Read(Convert.FromHexString(Handshake[0].Message));
@@ -78,7 +78,7 @@ public class NoiseXxTests
     }
 
     [Fact]
-    public void A_flipped_bit_anywhere_in_the_handshake_is_found_out()
+    public void Flipped_bit_anywhere_in_the_handshake_is_detected()
     {
         for (var message = 0; message < 3; message++)
         {
@@ -91,7 +91,7 @@ public class NoiseXxTests
     }
 
     [Fact]
-    public void Messages_cut_off_anywhere_are_refused()
+    public void Truncated_first_message_is_rejected()
     {
         for (var length = 0; length < 32; length++)
         {
@@ -101,7 +101,7 @@ public class NoiseXxTests
     }
 
     [Fact]
-    public void A_key_of_low_order_is_refused()
+    public void Low_order_key_is_rejected()
     {
         using var responder = Side(false);
         Assert.Throws<NoiseException>(() =>
@@ -117,7 +117,7 @@ public class NoiseXxTests
     [InlineData(2047)]
     [InlineData(2048)]
     [InlineData(65519)]
-    public void Ciphers_of_both_implementations_agree_at_every_length(int length)
+    public void Both_cipher_implementations_produce_the_same_output(int length)
     {
         var key = new byte[32];
         Random.Shared.NextBytes(key);

@@ -11,7 +11,7 @@ public class PerfServiceTests
     [InlineData(5_000_000, 0)]
     [InlineData(0, 5_000_000)]
     [InlineData(1, 70_001)]
-    public async Task What_is_asked_for_is_sent_after_what_is_uploaded(ulong upload, ulong download)
+    public async Task Server_sends_the_requested_bytes_after_the_upload(ulong upload, ulong download)
     {
         await using var one = await TestSwitch.StartAsync();
         await using var two = await TestSwitch.StartAsync();
@@ -24,7 +24,7 @@ public class PerfServiceTests
     }
 
     [Fact]
-    public async Task A_server_that_sends_too_little_is_found_out()
+    public async Task Client_fails_when_the_server_sends_too_few_bytes()
     {
         await using var one = await TestSwitch.StartAsync();
         await using var miser = await TestSwitch.StartAsync();
@@ -41,7 +41,7 @@ public class PerfServiceTests
     [Theory]
     [InlineData(8, PerfService.MaxDownload + 1)]
     [InlineData(3, 0UL)]
-    public async Task A_request_that_makes_no_sense_is_reset(int length, ulong wanted)
+    public async Task Invalid_request_resets_the_stream(int length, ulong wanted)
     {
         await using var one = await TestSwitch.StartAsync();
         await using var two = await TestSwitch.StartAsync();

@@ -11,7 +11,7 @@ public class CircuitPipeTests
     [InlineData(1000, 1000)]
     [InlineData(1000, 999)]
     [InlineData(0, 300_000)]
-    public async Task What_is_within_the_limit_passes_and_half_closes_pass_too(int limit, int sent)
+    public async Task Data_within_the_limit_and_half_closes_are_forwarded(int limit, int sent)
     {
         var (a, left) = InMemoryStream.Pair(PeerOf(1), PeerOf(2), "hop");
         var (b, right) = InMemoryStream.Pair(PeerOf(3), PeerOf(2), "stop");
@@ -28,7 +28,7 @@ public class CircuitPipeTests
     }
 
     [Fact]
-    public async Task A_circuit_ends_when_its_time_is_up_even_if_nobody_reads()
+    public async Task Circuit_ends_at_its_time_limit_even_if_the_receiver_does_not_read()
     {
         var time = new FakeTimeProvider();
         var (a, left) = InMemoryStream.Pair(PeerOf(1), PeerOf(2), "hop");

@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Libp2p.Relay;
 public class RelayLoopbackTests
 {
     [Fact]
-    public async Task Two_peers_talk_through_a_relay_with_their_own_security_end_to_end()
+    public async Task Two_peers_communicate_through_a_relay_with_end_to_end_encryption()
     {
         var (relay, service) = await RelayPeer.StartRelayAsync();
         await using var _ = relay;
@@ -30,7 +30,7 @@ public class RelayLoopbackTests
     }
 
     [Fact]
-    public async Task Protocols_that_do_not_ask_for_it_do_not_run_over_a_limited_circuit_and_run_over_one_without_limits()
+    public async Task Protocol_without_opt_in_runs_only_over_an_unlimited_circuit()
     {
         foreach (var (limit, runs) in ((RelayLimit, bool)[])[(new(TimeSpan.FromMinutes(1), 100_000), false), (default, true)])
         {
@@ -52,7 +52,7 @@ public class RelayLoopbackTests
     }
 
     [Fact]
-    public async Task The_first_byte_beyond_the_limit_ends_the_circuit_at_both_ends()
+    public async Task Exceeding_the_byte_limit_closes_the_circuit_at_both_ends()
     {
         var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(5), 40_000) });
         await using var _ = relay;
@@ -68,7 +68,7 @@ public class RelayLoopbackTests
     }
 
     [Fact]
-    public async Task A_circuit_whose_time_is_up_ends_at_both_ends()
+    public async Task Exceeding_the_time_limit_closes_the_circuit_at_both_ends()
     {
         var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(1), 0) });
         await using var _ = relay;
@@ -81,7 +81,7 @@ public class RelayLoopbackTests
     }
 
     [Fact]
-    public async Task A_peer_without_a_reservation_or_gone_with_it_is_not_reached()
+    public async Task Dial_fails_if_the_target_has_no_reservation_or_has_disconnected()
     {
         var (relay, service) = await RelayPeer.StartRelayAsync();
         await using var _ = relay;
@@ -99,7 +99,7 @@ public class RelayLoopbackTests
     }
 
     [Fact]
-    public async Task A_listener_ends_with_its_relay_and_its_address_goes_too()
+    public async Task Circuit_listen_address_is_removed_when_the_relay_stops()
     {
         await using var target = await RelayPeer.StartAsync();
         var (relay, _) = await RelayPeer.StartRelayAsync();
@@ -113,7 +113,7 @@ public class RelayLoopbackTests
     }
 
     [Fact]
-    public async Task Nobody_is_relayed_to_itself_or_over_two_relays()
+    public async Task Circuit_to_self_to_or_from_the_relay_or_through_two_relays_fails()
     {
         var (relay, _) = await RelayPeer.StartRelayAsync();
         await using var __ = relay;
@@ -128,7 +128,7 @@ public class RelayLoopbackTests
     }
 
     [Fact]
-    public async Task A_relayed_connection_neither_reserves_nor_connects_at_a_second_relay()
+    public async Task Reserve_and_connect_requests_over_a_relayed_connection_are_denied()
     {
         // Use unlimited circuits, because the hop protocol is not served over a limited circuit.
         var open = RelayPeer.Generous with { CircuitLimit = default };
@@ -150,7 +150,7 @@ public class RelayLoopbackTests
     }
 
     [Fact]
-    public async Task Reservations_are_kept_when_a_relay_comes_late_or_goes_and_comes_again_and_given_up_when_no_longer_wanted()
+    public async Task Reservation_is_restored_after_a_disconnect_and_released_when_no_longer_needed()
     {
         var (first, service) = await RelayPeer.StartRelayAsync();
         await using var peer = await RelayPeer.StartAsync();

@@ -12,7 +12,7 @@ public class RelayServiceTests
     private static readonly byte[] Reserve = new HopMessage { Type = HopMessage.Types.Type.Reserve }.ToLengthPrefixed();
 
     [Fact]
-    public async Task Requests_that_cannot_be_read_are_told_so()
+    public async Task Malformed_request_gets_an_error_status()
     {
         var (relay, _) = await RelayPeer.StartRelayAsync();
         await using var __ = relay;
@@ -46,7 +46,7 @@ public class RelayServiceTests
     }
 
     [Fact]
-    public async Task A_flood_of_reservations_is_refused_and_leaves_one()
+    public async Task Reservation_flood_is_rate_limited_and_leaves_one_reservation()
     {
         var (relay, service) = await RelayPeer.StartRelayAsync(new RelayServiceOptions { RequestsPerMinutePerIp = 20 });
         await using var _ = relay;
@@ -64,7 +64,7 @@ public class RelayServiceTests
     }
 
     [Fact]
-    public async Task Circuits_to_peers_that_are_absent_or_that_refuse_or_break_off_fail_and_leave_nothing()
+    public async Task Circuit_to_an_absent_rejecting_or_failing_target_fails_without_leaking()
     {
         var (relay, service) = await RelayPeer.StartRelayAsync();
         await using var _ = relay;
@@ -103,7 +103,7 @@ public class RelayServiceTests
     [Theory]
     [InlineData(1)]
     [InlineData(50_000)]
-    public async Task The_limit_is_kept_to_the_byte_also_when_more_is_sent_at_once(int limit)
+    public async Task Byte_limit_is_exact_even_for_a_larger_single_write(int limit)
     {
         var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = new RelayLimit(default, (ulong)limit) });
         await using var _ = relay;
@@ -129,7 +129,7 @@ public class RelayServiceTests
     }
 
     [Fact]
-    public async Task A_target_that_does_not_read_holds_back_the_sender_and_not_the_relay()
+    public async Task Target_that_does_not_read_blocks_the_sender_but_not_the_relay()
     {
         const int Offered = 64 * 1024 * 1024;
         var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.Generous with { CircuitLimit = default });
@@ -172,7 +172,7 @@ public class RelayServiceTests
     }
 
     [Fact]
-    public async Task A_stop_from_a_relay_without_a_reservation_there_or_one_that_cannot_be_read_is_refused()
+    public async Task Stop_request_that_is_malformed_or_from_a_relay_without_a_reservation_is_rejected()
     {
         await using var peer = await RelayPeer.StartAsync();
         await using var stranger = await TestSwitch.StartAsync();
@@ -196,7 +196,7 @@ public class RelayServiceTests
     }
 
     [Fact]
-    public async Task A_reservation_with_a_voucher_for_another_is_not_listened_on()
+    public async Task Listening_fails_if_the_reservation_voucher_is_for_another_peer()
     {
         await using var relay = await TestSwitch.StartAsync();
         await using var peer = await RelayPeer.StartAsync();

@@ -22,7 +22,7 @@ public class RelayTableTests
     };
 
     [Fact]
-    public void A_reservation_holds_until_its_time_and_a_refresh_prolongs_it()
+    public void Reservation_expires_after_its_TTL_and_a_refresh_extends_it()
     {
         var table = new RelayTable(Small);
         Assert.Equal(RelayStatus.Ok, table.Reserve(Peers[0], "a", Start, out var first));
@@ -36,7 +36,7 @@ public class RelayTableTests
     }
 
     [Fact]
-    public void Too_many_reservations_of_one_address_or_in_all_are_refused_until_one_is_over()
+    public void Reservation_over_the_per_IP_or_total_limit_is_rejected_until_another_expires()
     {
         var table = new RelayTable(Small);
         Assert.Equal(RelayStatus.Ok, table.Reserve(Peers[0], "a", Start, out _));
@@ -49,7 +49,7 @@ public class RelayTableTests
     }
 
     [Fact]
-    public void A_flood_of_requests_from_one_address_is_refused_and_others_are_served()
+    public void Request_flood_is_rate_limited_per_IP()
     {
         var table = new RelayTable(Small with { RequestsPerMinutePerIp = 10 });
         var answers = Enumerable.Range(0, 1000).Select(_ => table.Reserve(Peers[0], "a", Start, out var _)).ToArray();
@@ -60,7 +60,7 @@ public class RelayTableTests
     }
 
     [Fact]
-    public void Nobody_gets_a_circuit_to_itself_or_to_a_peer_that_left()
+    public void Circuit_to_self_or_to_a_disconnected_peer_is_rejected()
     {
         var table = new RelayTable(Small);
         table.Reserve(Peers[0], "a", Start, out _);
@@ -74,7 +74,7 @@ public class RelayTableTests
     /// reservation.
     /// </summary>
     [Property(MaxTest = 300)]
-    public Property No_sequence_of_requests_passes_a_limit() => Prop.ForAll(Gen.Choose(0, (5 * 6 * 6) - 1).ArrayOf().ToArbitrary(), steps =>
+    public Property No_sequence_of_requests_exceeds_a_limit() => Prop.ForAll(Gen.Choose(0, (5 * 6 * 6) - 1).ArrayOf().ToArbitrary(), steps =>
         {
             var table = new RelayTable(Small);
             var now = Start;
@@ -119,7 +119,7 @@ public class RelayTableTests
         });
 
     [Property]
-    public bool A_budget_gives_exactly_its_bytes(PositiveInt limit, NonNegativeInt[] wants)
+    public bool Byte_budget_grants_exactly_its_limit(PositiveInt limit, NonNegativeInt[] wants)
     {
         var budget = new ByteBudget((ulong)limit.Get);
         var given = wants.Sum(w => (long)budget.Take(w.Get));
@@ -127,14 +127,14 @@ public class RelayTableTests
     }
 
     [Property]
-    public bool A_refresh_is_due_before_the_end_but_never_sooner_than_a_second(uint secondsLeft)
+    public bool Refresh_is_due_before_expiry_but_no_sooner_than_one_second(uint secondsLeft)
     {
         var wait = RelayReservation.RefreshAfter(Start, Start.AddSeconds(secondsLeft % 10_000_000));
         return wait >= TimeSpan.FromSeconds(1) && (wait < TimeSpan.FromSeconds(secondsLeft % 10_000_000) || wait == TimeSpan.FromSeconds(1));
     }
 
     [Fact]
-    public void Rates_remember_no_more_keys_than_allowed_and_forget_those_at_rest()
+    public void Rate_limiter_bounds_its_keys_and_evicts_idle_keys()
     {
         var rates = new RequestRates<int>(2, 100);
         Assert.All(Enumerable.Range(0, 100), k => Assert.True(rates.TryTake(k, Start)));

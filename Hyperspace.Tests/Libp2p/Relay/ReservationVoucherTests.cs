@@ -15,7 +15,7 @@ public sealed class ReservationVoucherTests : IDisposable
     private readonly KeyPair _other = KeyPair.Generate();
 
     [Fact]
-    public void A_voucher_opens_for_its_relay_only()
+    public void Voucher_is_valid_only_for_the_relay_that_it_names_and_that_signed_it()
     {
         var voucher = new ReservationVoucher(_relay.PeerId, _peer.PeerId, Now.AddHours(1));
         var sealedByRelay = voucher.Seal(_relay);
@@ -26,7 +26,7 @@ public sealed class ReservationVoucherTests : IDisposable
     }
 
     [Property]
-    public bool A_voucher_with_any_bit_changed_or_cut_off_does_not_open_as_another(ushort at, byte bit)
+    public bool Voucher_with_a_flipped_bit_or_truncated_is_rejected(ushort at, byte bit)
     {
         var voucher = new ReservationVoucher(_relay.PeerId, _peer.PeerId, Now.AddHours(1));
         var bytes = voucher.Seal(_relay);
@@ -37,7 +37,7 @@ public sealed class ReservationVoucherTests : IDisposable
     }
 
     [Fact]
-    public void A_reservation_is_taken_with_its_addresses_and_its_limit()
+    public void Reservation_is_parsed_with_its_addresses_and_limit()
     {
         var address = Multiaddr.Parse("/ip4/192.0.2.1/tcp/4001");
         var answer = Granted();
@@ -64,7 +64,7 @@ public sealed class ReservationVoucherTests : IDisposable
     }
 
     [Fact]
-    public void A_reservation_that_is_over_or_endless_or_whose_voucher_is_for_another_is_not_taken()
+    public void Reservation_with_an_invalid_status_expiry_or_voucher_is_rejected()
     {
         HopMessage[] bad =
         [
@@ -85,7 +85,7 @@ public sealed class ReservationVoucherTests : IDisposable
     }
 
     [Fact]
-    public void Circuit_addresses_are_read_and_those_of_two_relays_are_none()
+    public void Circuit_address_is_parsed_only_with_exactly_one_relay()
     {
         var relay = $"/ip4/192.0.2.1/tcp/4001/p2p/{_relay.PeerId}";
         Assert.True(CircuitAddress.TryRead(Multiaddr.Parse($"{relay}/p2p-circuit/p2p/{_peer.PeerId}"), out var whole));

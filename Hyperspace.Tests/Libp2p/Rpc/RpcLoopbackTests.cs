@@ -48,7 +48,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     [InlineData(1)]
     [InlineData(100_000)]
     [InlineData(4 * 1024 * 1024)]
-    public async Task A_unary_call_brings_the_answer(int size)
+    public async Task Unary_call_returns_the_response(int size)
     {
         var payload = new byte[size];
         new Random(size).NextBytes(payload);
@@ -56,11 +56,11 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_callee_knows_who_calls() =>
+    public async Task Handler_receives_the_peer_id_of_the_caller() =>
         Assert.Equal(_caller.PeerId.Bytes.ToArray(), (await _client.CallUnaryAsync(Callee, "who", default, Deadline)).ToArray());
 
     [Fact]
-    public async Task Streamed_frames_arrive_in_order_to_the_end()
+    public async Task All_streamed_frames_arrive_in_order()
     {
         var numbers = new List<int>();
         await foreach (var frame in _client.CallAsync(Callee, "count", BitConverter.GetBytes(5000), Deadline))
@@ -72,7 +72,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Hundreds_of_calls_at_once_do_not_mix()
+    public async Task Concurrent_calls_each_get_their_own_response()
     {
         var answers = await Task.WhenAll(Enumerable.Range(0, 200).Select(i => _client.CallUnaryAsync(Callee, "echo", BitConverter.GetBytes(i), Deadline)));
         Assert.Equal(Enumerable.Range(0, 200), answers.Select(a => BitConverter.ToInt32(a.Span)));
@@ -80,7 +80,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_deadline_reaches_the_handler()
+    public async Task Expired_deadline_cancels_the_handler()
     {
         var e = await FailureAsync("wait", default, TimeSpan.FromMilliseconds(300));
         Assert.Equal(RpcStatus.DeadlineExceeded, e.Status);
@@ -88,7 +88,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Cancelling_reaches_the_handler()
+    public async Task Caller_cancellation_cancels_the_handler()
     {
         using var cancel = new CancellationTokenSource();
         var call = _client.CallUnaryAsync(Callee, "wait", default, Deadline, cancel.Token);
@@ -100,7 +100,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Leaving_the_enumeration_ends_the_handler()
+    public async Task Leaving_the_enumeration_early_stops_the_handler()
     {
         await foreach (var frame in _client.CallAsync(Callee, "count", BitConverter.GetBytes(int.MaxValue), Deadline))
         {
@@ -114,7 +114,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_connection_that_is_lost_ends_the_call_at_both_ends()
+    public async Task Lost_connection_ends_the_call_on_both_sides()
     {
         var call = _client.CallUnaryAsync(Callee, "wait", default, Deadline);
         await _started.Task.WaitAsync(Deadline);
@@ -124,12 +124,12 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_unknown_method_is_unimplemented() => Assert.Equal(RpcStatus.Unimplemented, (await FailureAsync("nothing", new byte[10])).Status);
+    public async Task Unknown_method_returns_Unimplemented() => Assert.Equal(RpcStatus.Unimplemented, (await FailureAsync("nothing", new byte[10])).Status);
 
     [Theory]
     [InlineData("throw")]
     [InlineData("throw-at-once")]
-    public async Task A_handler_that_throws_is_internal_and_tells_nothing(string method)
+    public async Task Handler_exception_returns_Internal_without_details(string method)
     {
         var e = await FailureAsync(method, default);
         Assert.Equal(RpcStatus.Internal, e.Status);
@@ -138,14 +138,14 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_handlers_refusal_arrives_as_it_was_given()
+    public async Task RpcException_from_a_handler_reaches_the_caller_unchanged()
     {
         var e = await FailureAsync("refuse", default);
         Assert.Equal((RpcStatus.PermissionDenied, "Not you."), (e.Status, e.Message));
     }
 
     [Fact]
-    public async Task Too_large_a_request_or_answer_is_exhausted()
+    public async Task Oversized_request_or_response_returns_ResourceExhausted()
     {
         Assert.Equal(RpcStatus.ResourceExhausted, (await FailureAsync("echo", new byte[(4 * 1024 * 1024) + 1])).Status);
         Assert.Equal(RpcStatus.ResourceExhausted, (await FailureAsync("big-frame", default)).Status);
@@ -159,7 +159,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Malformed_bytes_are_answered_with_a_status_and_harm_nothing()
+    public async Task Malformed_request_returns_InvalidArgument_and_later_calls_succeed()
     {
         await using (var stream = await _caller.Switch.OpenStreamAsync(Callee, [RpcService.ProtocolId]))
         {
@@ -172,7 +172,7 @@ public sealed class RpcLoopbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_peer_that_is_unknown_or_serves_no_calls_is_unavailable()
+    public async Task Call_to_an_unknown_peer_or_a_peer_without_RPC_returns_Unavailable()
     {
         await using var stranger = await TestSwitch.StartAsync();
         Assert.Equal(

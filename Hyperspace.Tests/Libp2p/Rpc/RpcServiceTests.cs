@@ -42,7 +42,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_deadline_cancels_the_handler_and_ends_the_call()
+    public async Task Deadline_cancels_the_handler_and_ends_the_call()
     {
         var started = new TaskCompletionSource<RpcCall>();
         var cancelled = new TaskCompletionSource();
@@ -58,7 +58,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_callee_cuts_deadlines_to_its_own_limit_and_answers_even_if_the_handler_ignores_its_token()
+    public async Task Callee_caps_the_deadline_and_responds_even_if_the_handler_ignores_cancellation()
     {
         var started = new TaskCompletionSource<RpcCall>();
         var never = new TaskCompletionSource();
@@ -73,7 +73,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_caller_who_sends_no_request_is_cut_off()
+    public async Task Caller_that_sends_no_request_times_out()
     {
         await using var stream = await _caller.OpenStreamAsync(_callee.LocalPeer, [RpcService.ProtocolId]);
         await Eventually.TrueAsync(() => _server.InboundCalls == 1);
@@ -89,7 +89,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Calls_above_the_limit_of_a_peer_are_refused_and_places_come_back()
+    public async Task Call_over_the_per_peer_limit_is_rejected_until_a_slot_is_released()
     {
         var release = new TaskCompletionSource();
         _server.Handle("hold", (call, token) => HoldAsync(release.Task, token));
@@ -106,7 +106,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Enumeration_waits_for_a_caller_who_does_not_read()
+    public async Task Slow_caller_applies_backpressure_to_the_handler()
     {
         var produced = 0;
         _server.Handle("flood", (_, token) => FloodAsync(() => Interlocked.Increment(ref produced), token));
@@ -126,7 +126,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_last_frame_comes_together_with_the_end()
+    public async Task Last_frame_and_end_marker_are_sent_in_one_write()
     {
         _server.Handle("echo", (call, _) => One(call.Payload));
         await using var stream = await _caller.OpenStreamAsync(_callee.LocalPeer, [RpcService.ProtocolId]);
@@ -144,7 +144,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     [InlineData("00", RpcStatus.Unimplemented)] // version 0
     [InlineData("020801", RpcStatus.InvalidArgument)] // no method
     [InlineData("0508011201780a", RpcStatus.Unimplemented)] // method "x"
-    public async Task Malformed_requests_get_a_status(string hex, RpcStatus status)
+    public async Task Malformed_request_gets_an_error_status(string hex, RpcStatus status)
     {
         await using var stream = await _caller.OpenStreamAsync(_callee.LocalPeer, [RpcService.ProtocolId]);
         await stream.WriteAsync(Convert.FromHexString(hex));
@@ -173,7 +173,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Frames_of_an_unknown_kind_are_skipped()
+    public async Task Frame_of_an_unknown_kind_is_skipped()
     {
         _callee.Handle("/other", (_, _) => Task.CompletedTask);
         _callee.Handle(RpcService.ProtocolId, async (stream, token) =>
@@ -187,7 +187,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stream_that_ends_before_the_end_is_unavailable_and_garbage_is_internal()
+    public async Task Truncated_response_returns_Unavailable_and_malformed_response_returns_Internal()
     {
         _callee.Handle(RpcService.ProtocolId, async (stream, token) => await stream.WriteAsync(RpcFrames.Payload(new byte[3]), token));
         var e = await Assert.ThrowsAsync<RpcException>(() => _client.CallUnaryAsync(_callee.LocalPeer, "any", default, TimeSpan.FromSeconds(5)));
@@ -198,7 +198,7 @@ public sealed class RpcServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stopped_service_cancels_its_handlers_and_refuses_calls()
+    public async Task Stopped_service_cancels_its_handlers_and_rejects_calls()
     {
         var started = new TaskCompletionSource<RpcCall>();
         var cancelled = new TaskCompletionSource();

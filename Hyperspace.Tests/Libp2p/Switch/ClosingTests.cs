@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Libp2p.Switch;
 public class ClosingTests
 {
     [Fact]
-    public async Task What_arrives_while_a_connection_is_closed_is_no_bug()
+    public async Task Data_arriving_while_a_connection_closes_logs_no_error()
     {
         var (errors, data) = (new ErrorLog(), new byte[512]);
         for (var i = 0; i < 20; i++)

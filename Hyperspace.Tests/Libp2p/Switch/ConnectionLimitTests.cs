@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Libp2p.Switch;
 public class ConnectionLimitTests
 {
     [Fact]
-    public async Task Silent_sockets_of_one_address_keep_nobody_else_out()
+    public async Task Idle_sockets_from_one_IP_do_not_block_other_IPs()
     {
         // Loopback is not exempt from the limits here. 127.0.0.2 represents any other host.
         await using var bob = await TestSwitch.StartAsync(o =>
@@ -55,7 +55,7 @@ public class ConnectionLimitTests
     }
 
     [Fact]
-    public async Task One_address_has_only_so_many_connections_and_an_exempt_network_more()
+    public async Task Inbound_connections_are_limited_per_IP_unless_the_network_is_exempt()
     {
         await using var strict = await TestSwitch.StartAsync(o => o with { ExemptNetworks = [], MaxConnectionsPerIp = 2 });
         await using var lenient = await TestSwitch.StartAsync(o => o with { MaxConnectionsPerIp = 2 });
@@ -86,7 +86,7 @@ public class ConnectionLimitTests
     }
 
     [Fact]
-    public async Task Too_many_connections_are_trimmed_but_not_those_that_are_needed()
+    public async Task Excess_connections_are_trimmed_except_protected_and_tagged_peers()
     {
         await using var hub = await TestSwitch.StartAsync(o =>
             o with
@@ -120,7 +120,7 @@ public class ConnectionLimitTests
     }
 
     [Fact]
-    public async Task An_address_that_failed_is_left_alone_for_a_while_unless_it_is_dialed_by_hand()
+    public async Task Failed_address_is_in_backoff_unless_it_is_dialed_explicitly()
     {
         await using var alice = await TestSwitch.StartAsync(o => o with { DialBackoff = TimeSpan.FromHours(1), MaxDialBackoff = TimeSpan.FromHours(1) });
         var bob = await TestSwitch.StartAsync();
@@ -140,7 +140,7 @@ public class ConnectionLimitTests
     }
 
     [Fact]
-    public async Task An_address_that_never_answers_does_not_hold_up_the_others()
+    public async Task Unresponsive_address_does_not_block_other_addresses()
     {
         using var deaf = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         deaf.Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -153,7 +153,7 @@ public class ConnectionLimitTests
     }
 
     [Fact]
-    public async Task Only_so_many_dials_run_at_once()
+    public async Task Concurrent_dials_do_not_exceed_the_limit()
     {
         var network = new MemoryTransport.Network();
         var (running, most) = (0, 0);
@@ -178,7 +178,7 @@ public class ConnectionLimitTests
     }
 
     [Fact]
-    public async Task A_dial_after_a_disconnect_never_gets_the_connection_that_ended()
+    public async Task Dial_after_a_disconnect_never_returns_the_closed_connection()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -195,7 +195,7 @@ public class ConnectionLimitTests
     }
 
     [ThoroughFact]
-    public async Task Both_dialing_at_once_a_hundred_times_always_leaves_peers_that_reach_each_other()
+    public async Task Repeated_simultaneous_dials_always_leave_the_peers_connected()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -211,7 +211,7 @@ public class ConnectionLimitTests
     }
 
     [Fact]
-    public async Task Dials_that_cross_on_the_way_leave_two_connections_and_each_alone_suffices()
+    public async Task Simultaneous_dials_leave_two_connections_and_closing_one_keeps_the_peers_connected()
     {
         var network = new MemoryTransport.Network();
         var arrived = 0;
@@ -245,7 +245,7 @@ public class ConnectionLimitTests
     }
 
     [Fact]
-    public async Task A_peer_that_does_not_identify_itself_is_reported_with_what_is_known_and_updated_when_it_does()
+    public async Task Peer_is_reported_after_an_Identify_timeout_and_updated_by_a_later_push()
     {
         await using var alice = await TestSwitch.StartAsync(o => o with { IdentifyTimeout = TimeSpan.FromMilliseconds(200) });
         await using var bob = await TestSwitch.StartAsync();

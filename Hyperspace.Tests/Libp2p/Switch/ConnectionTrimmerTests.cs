@@ -9,7 +9,7 @@ public class ConnectionTrimmerTests
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(20);
 
     [Property]
-    public bool Trimming_leads_to_the_low_mark_as_far_as_it_may_and_never_closes_what_is_worth_more(int seed, byte count, byte high, byte below)
+    public bool Trimming_closes_the_lowest_ranked_eligible_connections_down_to_the_low_watermark(int seed, byte count, byte high, byte below)
     {
         var random = new Random(seed);
         var all = Enumerable
@@ -39,7 +39,7 @@ public class ConnectionTrimmerTests
     }
 
     [Fact]
-    public void Limited_untagged_streamless_and_long_idle_connections_go_first()
+    public void Limited_untagged_streamless_and_idle_connections_are_trimmed_first()
     {
         TrimCandidate<string>[] all =
         [
@@ -54,7 +54,7 @@ public class ConnectionTrimmerTests
     }
 
     [Fact]
-    public void A_peer_stays_protected_until_everybody_let_go_and_tags_add_up()
+    public void Peer_stays_protected_until_all_protections_are_removed_and_tag_values_are_summed()
     {
         using var keys = KeyPair.Generate();
         var tags = new PeerTags();

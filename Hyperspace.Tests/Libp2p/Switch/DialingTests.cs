@@ -18,7 +18,7 @@ public class DialingTests
     private readonly List<int> _discarded = [];
 
     [Fact]
-    public void The_wait_doubles_with_each_failure_and_ends_with_success()
+    public void Backoff_doubles_with_each_failure_and_resets_on_success()
     {
         var backoff = new DialBackoff(First, Cap, 100, _time, () => 0.999999);
         Assert.Equal(TimeSpan.Zero, backoff.WaitFor(_peer, At(1)));
@@ -37,7 +37,7 @@ public class DialingTests
     }
 
     [Property]
-    public bool The_wait_stays_between_half_and_whole_and_never_passes_the_cap(byte failures, ushort draw)
+    public bool Jittered_backoff_is_between_half_and_the_full_delay_and_never_exceeds_the_maximum(byte failures, ushort draw)
     {
         var backoff = new DialBackoff(First, Cap, 100, _time, () => 0);
         var n = Math.Max(1, (int)failures);
@@ -47,7 +47,7 @@ public class DialingTests
     }
 
     [Fact]
-    public void Only_so_many_failures_are_remembered()
+    public void Number_of_tracked_failures_is_limited()
     {
         var backoff = new DialBackoff(First, Cap, 3, _time, () => 0);
         for (var port = 1; port <= 5; port++)
@@ -61,7 +61,7 @@ public class DialingTests
     }
 
     [Property]
-    public bool Tcp_comes_before_websocket_and_relays_come_last_in_the_given_order(byte[] kinds)
+    public bool Addresses_are_stably_sorted_as_TCP_then_WebSocket_then_relay(byte[] kinds)
     {
         var addresses = kinds
             .Select(
@@ -86,7 +86,7 @@ public class DialingTests
     }
 
     [Fact]
-    public async Task The_next_attempt_starts_when_the_first_takes_too_long_and_the_loser_is_cancelled()
+    public async Task Next_attempt_starts_after_the_stagger_delay_and_the_loser_is_canceled()
     {
         var slow = new Attempt();
         var quick = new Attempt();
@@ -102,7 +102,7 @@ public class DialingTests
     }
 
     [Fact]
-    public async Task The_next_attempt_starts_at_once_when_the_first_fails_and_all_failures_are_told()
+    public async Task Next_attempt_starts_immediately_after_a_failure_and_all_failures_are_reported()
     {
         var a = new Attempt();
         var b = new Attempt();
@@ -115,7 +115,7 @@ public class DialingTests
     }
 
     [Fact]
-    public async Task What_a_loser_brings_after_all_is_discarded()
+    public async Task Late_result_of_a_losing_attempt_is_discarded()
     {
         var a = new Attempt { IgnoresCancellation = true };
         var b = new Attempt();
@@ -130,7 +130,7 @@ public class DialingTests
     }
 
     [Fact]
-    public async Task A_slow_first_attempt_still_wins_when_the_second_fails()
+    public async Task Slow_first_attempt_wins_when_the_second_fails()
     {
         var a = new Attempt();
         var b = new Attempt();

@@ -12,7 +12,7 @@ public class InboundGateTests
     private static readonly IPAddress There = IPAddress.Parse("192.0.2.2");
 
     [Fact]
-    public void A_burst_of_twice_the_rate_passes_and_then_the_rate_holds()
+    public void Burst_of_twice_the_rate_is_allowed_and_then_the_rate_is_enforced()
     {
         var time = new FakeTimeProvider();
         var gate = new InboundGate(new InboundLimits(5, 100), Plenty, time);
@@ -24,7 +24,7 @@ public class InboundGateTests
     }
 
     [Fact]
-    public void Only_so_many_upgrades_run_at_once()
+    public void Concurrent_upgrades_do_not_exceed_the_limit()
     {
         var gate = new InboundGate(new InboundLimits(100, 2), Plenty, new FakeTimeProvider());
         Assert.True(gate.TryEnter(Here));
@@ -35,7 +35,7 @@ public class InboundGateTests
     }
 
     [Fact]
-    public void One_address_that_uses_up_its_share_takes_nothing_from_the_others()
+    public void IP_that_exhausts_its_quota_does_not_affect_other_IPs()
     {
         var time = new FakeTimeProvider();
         var gate = new InboundGate(new InboundLimits(100, 10), new InboundLimits(5, 3), time);
@@ -60,7 +60,7 @@ public class InboundGateTests
     }
 
     [Fact]
-    public void Addresses_that_have_been_quiet_are_not_kept()
+    public void Idle_IPs_are_evicted()
     {
         var time = new FakeTimeProvider();
         var gate = new InboundGate(new InboundLimits(100, 100), new InboundLimits(5, 3), time);
@@ -81,6 +81,6 @@ public class InboundGateTests
     [InlineData("/ip6/2001:db8:1:2:3:4:5:6/tcp/1", "2001:db8:1:2::")]
     [InlineData("/dns4/example.org/tcp/1", null)]
     [InlineData("/ip4/192.0.2.7/tcp/1/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp/p2p-circuit", null)]
-    public void Hosts_count_by_ipv4_address_and_by_ipv6_network(string address, string? group) =>
+    public void Hosts_are_grouped_by_IPv4_address_or_IPv6_network(string address, string? group) =>
         Assert.Equal(group is null ? null : IPAddress.Parse(group), IpGroup.Of(Multiaddr.Parse(address)));
 }

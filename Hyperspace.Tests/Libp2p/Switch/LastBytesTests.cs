@@ -6,7 +6,7 @@ public class LastBytesTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(3_000_000)] // larger than one stream window
-    public async Task Bytes_that_are_written_as_the_last_close_the_stream_behind_them(int length)
+    public async Task WriteLastAsync_sends_the_data_and_closes_the_write_side(int length)
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();

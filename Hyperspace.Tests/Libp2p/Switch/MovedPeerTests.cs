@@ -24,7 +24,7 @@ public class MovedPeerTests(ITestOutputHelper output)
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public async Task Calls_and_gossip_go_on_after_a_provider_reconnected(bool providerDialedFirst, bool providerNoticed)
+    public async Task Calls_and_gossip_resume_after_the_provider_reconnects(bool providerDialedFirst, bool providerNoticed)
     {
         await using var consumer = await Stack.StartAsync();
         await using var provider = await Stack.StartAsync();
@@ -61,7 +61,7 @@ public class MovedPeerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_call_dials_anew_when_its_peer_fell_silent()
+    public async Task Call_redials_when_the_connection_is_unresponsive()
     {
         await using var consumer = await Stack.StartAsync();
         await using var provider = await Stack.StartAsync();
@@ -77,7 +77,7 @@ public class MovedPeerTests(ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public async Task Gossip_finds_another_way_by_itself_when_a_peer_fell_silent()
+    public async Task Gossip_reconnects_automatically_when_the_connection_is_unresponsive()
     {
         await using var consumer = await Stack.StartAsync();
         await using var provider = await Stack.StartAsync();
@@ -93,7 +93,7 @@ public class MovedPeerTests(ITestOutputHelper output)
     }
 
     [ThoroughFact]
-    public async Task A_peer_that_notices_its_move_connects_anew_before_anybody_needs_it()
+    public async Task Peer_that_detects_a_network_change_reconnects_proactively()
     {
         await using var consumer = await Stack.StartAsync();
         await using var provider = await Stack.StartAsync();

@@ -15,7 +15,7 @@ public class PeerStoreTests
     private bool _connected;
 
     [Fact]
-    public void The_latest_addresses_come_first_and_only_so_many_are_kept()
+    public void Addresses_are_ordered_newest_first_and_limited_per_peer()
     {
         var store = Store(addresses: 3);
         store.AddAddresses(_peer, [At(1), At(2)]);
@@ -25,7 +25,7 @@ public class PeerStoreTests
     }
 
     [Fact]
-    public void The_longest_untouched_peer_that_is_not_connected_is_forgotten()
+    public void Least_recently_used_disconnected_peer_is_evicted()
     {
         var peers = Enumerable.Range(0, 5).Select(_ => Peer()).ToArray();
         var store = new PeerStore(3, 3, Ttl, _time, p => p == peers[0]);
@@ -44,7 +44,7 @@ public class PeerStoreTests
     }
 
     [Fact]
-    public void Addresses_expire_unless_they_are_seen_again_or_their_peer_is_connected()
+    public void Addresses_expire_unless_seen_again_or_the_peer_is_connected()
     {
         var store = Store();
         store.AddAddresses(_peer, [At(1), At(2)]);
@@ -61,7 +61,7 @@ public class PeerStoreTests
     }
 
     [Fact]
-    public void A_signed_record_replaces_what_the_peer_said_and_silences_unsigned_addresses()
+    public void Signed_record_replaces_unsigned_addresses_and_blocks_later_ones()
     {
         var store = Store();
         Assert.True(store.Learn(_peer, Message(null, At(1))).Changed);
@@ -73,7 +73,7 @@ public class PeerStoreTests
     }
 
     [Fact]
-    public void An_older_signed_record_changes_no_address_and_a_newer_one_does()
+    public void Older_signed_record_is_ignored_and_a_newer_record_replaces_the_addresses()
     {
         var store = Store();
         store.Learn(_peer, Message(5, At(1)));
@@ -85,7 +85,7 @@ public class PeerStoreTests
     }
 
     [Fact]
-    public void A_record_that_expired_no_longer_silences_what_the_peer_says()
+    public void Expired_signed_record_no_longer_blocks_an_older_record()
     {
         var store = Store();
         store.Learn(_peer, Message(5, At(1)));
@@ -95,7 +95,7 @@ public class PeerStoreTests
     }
 
     [Fact]
-    public void What_others_claim_does_not_push_out_what_the_peer_signed_or_answered_at()
+    public void Third_party_addresses_do_not_evict_signed_or_confirmed_addresses()
     {
         var store = Store(addresses: 4);
         store.Learn(_peer, Message(1, At(1)));

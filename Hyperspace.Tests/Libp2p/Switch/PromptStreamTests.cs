@@ -4,7 +4,7 @@ namespace Hyperspace.Tests.Libp2p.Switch;
 public class PromptStreamTests
 {
     [Fact]
-    public async Task The_next_stream_of_a_protocol_waits_for_no_answer()
+    public async Task Stream_for_a_previously_accepted_protocol_opens_without_waiting_for_a_response()
     {
         await using var provider = await TestSwitch.StartAsync();
         await using var consumer = await StartPromptAsync();
@@ -20,7 +20,7 @@ public class PromptStreamTests
     }
 
     [Fact]
-    public async Task A_protocol_that_the_remote_gave_up_is_refused_until_it_is_back()
+    public async Task Protocol_removed_by_the_remote_fails_until_it_is_registered_again()
     {
         await using var provider = await TestSwitch.StartAsync();
         await using var consumer = await StartPromptAsync();

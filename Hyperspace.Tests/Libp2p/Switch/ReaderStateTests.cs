@@ -7,7 +7,7 @@ public class ReaderStateTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Buffers_are_given_back_once_whether_a_stream_is_closed_before_its_read_ends_or_after(bool isBefore)
+    public void Buffers_are_released_once_whether_the_stream_closes_before_or_after_the_read_ends(bool isBefore)
     {
         var state = new ReaderState();
         state.Begin();
@@ -19,7 +19,7 @@ public class ReaderStateTests
     }
 
     [Fact]
-    public void A_stream_has_one_reader_at_a_time()
+    public void Stream_allows_only_one_reader_at_a_time()
     {
         var state = new ReaderState();
         state.Begin();

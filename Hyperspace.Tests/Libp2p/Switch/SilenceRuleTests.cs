@@ -10,7 +10,7 @@ public class SilenceRuleTests
     private readonly SilenceRule<string> _rule = new();
 
     [Fact]
-    public void A_connection_is_dead_when_the_peer_answers_elsewhere_for_two_and_a_half_seconds()
+    public void Connection_is_dead_after_2500_ms_in_which_only_another_connection_responds()
     {
         for (var look = 1; look < SilenceRule<string>.LooksUntilDead; look++)
         {
@@ -25,7 +25,7 @@ public class SilenceRuleTests
     }
 
     [Fact]
-    public void Two_connections_that_both_answer_are_both_kept_and_not_asked_again()
+    public void Two_responsive_connections_are_kept_and_checking_ends()
     {
         var verdict = Look(("one", false), ("other", false));
         Assert.Equal((0, false, true), (verdict.Dead.Count, verdict.Dial, verdict.Done));
@@ -33,7 +33,7 @@ public class SilenceRuleTests
     }
 
     [Fact]
-    public void A_peer_that_is_silent_everywhere_loses_nothing_and_is_dialed_now_and_then()
+    public void Peer_unresponsive_on_all_connections_keeps_them_and_is_redialed_periodically()
     {
         var dials = Enumerable
             .Range(1, 20)
@@ -52,7 +52,7 @@ public class SilenceRuleTests
     }
 
     [Fact]
-    public void Time_in_which_this_process_stood_still_counts_against_nobody()
+    public void Local_process_pause_does_not_count_as_unresponsive_time()
     {
         for (var look = 0; look < 3 * SilenceRule<string>.LooksUntilDead; look++)
         {
@@ -63,7 +63,7 @@ public class SilenceRuleTests
 
     /// <summary>For any sequence of delays, a connection that responds within two seconds is kept.</summary>
     [Property]
-    public bool Who_answers_in_time_is_never_given_up(byte[] delays)
+    public bool Connection_that_responds_in_time_is_never_declared_dead(byte[] delays)
     {
         var (asked, due) = (0, 0);
         for (var look = 1; look <= 4 * delays.Length; look++)

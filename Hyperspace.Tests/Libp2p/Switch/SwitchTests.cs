@@ -31,7 +31,7 @@ public class SwitchTests
     [InlineData(1)]
     [InlineData(65_507)]
     [InlineData(20_000_000)]
-    public async Task Bodies_of_any_size_come_back_whole(int length)
+    public async Task Payload_of_any_size_is_echoed_intact(int length)
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -43,7 +43,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task Hundreds_of_streams_at_once_each_get_their_own_bytes()
+    public async Task Hundreds_of_concurrent_streams_each_receive_their_own_data()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -64,7 +64,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task A_reader_that_pauses_stops_the_writer_but_no_other_stream()
+    public async Task Paused_reader_blocks_its_writer_but_not_other_streams()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -109,7 +109,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task A_cancelled_write_leaves_the_connection_usable()
+    public async Task Canceled_write_leaves_the_connection_usable()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -125,7 +125,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task A_reset_is_seen_at_the_other_end_after_the_bytes_before_it()
+    public async Task Reset_reaches_the_remote_after_the_preceding_data()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -163,7 +163,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task A_handler_that_fails_resets_its_stream_only()
+    public async Task Failing_handler_resets_only_its_own_stream()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -176,7 +176,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task Streams_of_a_protocol_past_its_limit_per_peer_are_reset()
+    public async Task Streams_over_the_per_peer_protocol_limit_are_reset()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -206,7 +206,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task Another_peer_than_named_is_refused_and_so_is_dialing_oneself()
+    public async Task Dial_fails_for_a_mismatched_peer_id_or_the_local_peer()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -219,7 +219,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task Nobody_at_the_address_and_no_address_at_all_are_io_errors()
+    public async Task Unreachable_unsupported_or_unknown_address_throws_IOException()
     {
         await using var alice = await TestSwitch.StartAsync();
         using var other = KeyPair.Generate();
@@ -231,7 +231,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task A_stream_to_a_known_address_dials_by_itself_and_by_dns_name()
+    public async Task Opening_a_stream_dials_a_known_address_and_DNS_addresses_are_resolved()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -245,7 +245,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task Observers_hear_of_a_peer_once_when_it_comes_and_once_when_its_last_connection_is_gone()
+    public async Task Observers_are_notified_once_on_connect_and_once_when_the_last_connection_closes()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -278,7 +278,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task A_protocol_that_is_offered_no_longer_is_refused_and_the_connected_are_told()
+    public async Task Removed_protocol_is_rejected_and_connected_peers_are_notified()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();
@@ -293,7 +293,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task A_listener_survives_garbage_silence_and_half_handshakes()
+    public async Task Listener_survives_malformed_idle_and_incomplete_handshakes()
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync(o => o with { UpgradeTimeout = TimeSpan.FromMilliseconds(300) });
@@ -331,7 +331,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task Inbound_connections_past_the_rate_or_the_table_are_closed()
+    public async Task Inbound_connections_over_the_rate_or_connection_limit_are_closed()
     {
         await using var rare = await TestSwitch.StartAsync(o => o with { InboundUpgradesPerSecond = 1 });
         await using var full = await TestSwitch.StartAsync(o => o with { MaxConnections = 1 });
@@ -350,7 +350,7 @@ public class SwitchTests
     }
 
     [Fact]
-    public async Task Shutting_down_ends_streams_and_handlers_and_tells_the_others()
+    public async Task Shutdown_ends_streams_and_handlers_and_notifies_remote_peers()
     {
         var alice = await TestSwitch.StartAsync();
         await using var bob = await TestSwitch.StartAsync();

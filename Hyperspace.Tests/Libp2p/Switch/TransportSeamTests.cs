@@ -11,7 +11,7 @@ public class TransportSeamTests
     private readonly MemoryTransport.Network _network = new();
 
     [Fact]
-    public async Task A_transport_that_is_added_carries_connections()
+    public async Task Custom_transport_carries_connections()
     {
         await using var alice = await StartAsync();
         await using var bob = await StartAsync();
@@ -23,7 +23,7 @@ public class TransportSeamTests
     }
 
     [Fact]
-    public async Task Connected_peers_are_told_when_addresses_come_and_go()
+    public async Task Connected_peers_learn_new_addresses_and_a_closed_listener_removes_its_address()
     {
         await using var alice = await StartAsync();
         await using var bob = await StartAsync();
@@ -44,7 +44,7 @@ public class TransportSeamTests
     }
 
     [Fact]
-    public async Task A_limited_connection_carries_only_what_asks_for_it_and_does_not_count_as_connected()
+    public async Task Limited_connection_carries_only_opted_in_protocols_and_does_not_count_as_connected()
     {
         await using var alice = await StartAsync(listen: false);
         await using var bob = await StartAsync(listen: false);
@@ -74,7 +74,7 @@ public class TransportSeamTests
     }
 
     [Fact]
-    public async Task A_direct_connection_besides_a_limited_one_is_preferred_and_announced()
+    public async Task Direct_connection_is_preferred_over_a_limited_one_and_reported_to_observers()
     {
         await using var alice = await StartAsync();
         await using var bob = await StartAsync();
@@ -94,7 +94,7 @@ public class TransportSeamTests
     }
 
     [Fact]
-    public async Task A_peer_that_only_a_relay_leads_to_cannot_be_reached_by_what_does_not_run_over_one()
+    public async Task Relay_only_peer_is_unreachable_for_protocols_without_opt_in()
     {
         await using var alice = await StartAsync();
         await using var bob = await StartAsync(listen: false);

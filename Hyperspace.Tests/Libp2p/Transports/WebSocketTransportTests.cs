@@ -22,7 +22,7 @@ public class WebSocketTransportTests
     [InlineData("/ip4/127.0.0.1/tcp/1", false, false)]
     [InlineData("/ip4/127.0.0.1/udp/1/ws", false, false)]
     [InlineData("/ip4/127.0.0.1/tcp/1/ws/p2p/12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp/p2p-circuit", false, false)]
-    public void It_dials_and_listens_on_its_own_addresses_only(string address, bool dials, bool listens)
+    public void Transport_dials_and_listens_only_on_WebSocket_addresses(string address, bool dials, bool listens)
     {
         var transport = new WebSocketTransport();
         Assert.Equal((dials, listens), (transport.CanDial(Multiaddr.Parse(address)), transport.CanListen(Multiaddr.Parse(address))));
@@ -33,7 +33,7 @@ public class WebSocketTransportTests
     [InlineData("/ip4/127.0.0.1/tcp/0/ws", null)]
     [InlineData("/ip6/::1/tcp/0/ws", null)]
     [InlineData("/ip4/127.0.0.1/tcp/0/ws", "/dns4/localhost")]
-    public async Task Two_peers_talk_over_it(string listen, string? host)
+    public async Task Two_peers_exchange_data_over_WebSocket(string listen, string? host)
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await StartAsync(listen);
@@ -54,7 +54,7 @@ public class WebSocketTransportTests
     }
 
     [Fact]
-    public async Task Tls_is_dialed_where_the_certificate_is_trusted()
+    public async Task TLS_dial_succeeds_only_with_a_trusted_certificate()
     {
         await using var inner = await StartAsync("/ip4/127.0.0.1/tcp/0/ws");
         using var certificate = Certificate();
@@ -85,7 +85,7 @@ public class WebSocketTransportTests
     [InlineData("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "HTTP/1.1 426 ")]
     [InlineData("GET /secret HTTP/1.1\r\nHost: localhost\r\n\r\n", "HTTP/1.1 404 ")]
     [InlineData("\u0013/multistream/1.0.0\n\r\n\r\n", "HTTP/1.1 400 ")]
-    public async Task Who_does_not_ask_for_a_websocket_gets_an_http_error_and_the_next_is_served(string request, string answer)
+    public async Task Non_WebSocket_request_gets_an_HTTP_error_and_the_listener_keeps_serving(string request, string answer)
     {
         await using var alice = await TestSwitch.StartAsync();
         await using var bob = await StartAsync("/ip4/127.0.0.1/tcp/0/ws");
@@ -99,7 +99,7 @@ public class WebSocketTransportTests
     }
 
     [Fact]
-    public async Task A_head_that_never_ends_and_text_messages_end_the_connection()
+    public async Task Incomplete_HTTP_header_or_text_message_closes_the_connection()
     {
         await using var bob = await StartAsync("/ip4/127.0.0.1/tcp/0/ws", TimeSpan.FromMilliseconds(500));
         using var silent = new TcpClient();
@@ -114,7 +114,7 @@ public class WebSocketTransportTests
     }
 
     [Fact]
-    public async Task A_server_that_answers_with_something_else_is_an_io_error_for_the_dialer()
+    public async Task Non_upgrade_response_fails_the_dial_with_IOException()
     {
         using var server = new TcpListener(IPAddress.Loopback, 0);
         server.Start();

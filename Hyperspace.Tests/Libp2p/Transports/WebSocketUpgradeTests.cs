@@ -21,7 +21,7 @@ public class WebSocketUpgradeTests
         "HTTP/1.1 101 Switching Protocols\r\nupgrade: WebSocket\r\nconnection: upgrade\r\nsec-websocket-accept: " + Accept + "\r\n\r\n";
 
     [Fact]
-    public void A_request_as_browsers_send_it_is_accepted_with_the_proof_of_the_rfc()
+    public void Browser_request_is_accepted_with_the_RFC_6455_accept_value()
     {
         Assert.Equal(Accept, WebSocketUpgrade.AcceptOf(Key));
         var (status, fields) = WebSocketUpgrade.Answer(Encoding.ASCII.GetBytes(Request));
@@ -45,7 +45,7 @@ public class WebSocketUpgradeTests
     [InlineData("Version: 13", "Version: 8", "426")]
     [InlineData(Key, "c2hvcnQ=", "400")]
     [InlineData(Key, "not base64", "400")]
-    public void Anything_else_is_refused_with_the_fitting_status(string part, string instead, string status)
+    public void Invalid_request_is_rejected_with_the_matching_status(string part, string instead, string status)
     {
         var request = Request.Replace(part, instead, StringComparison.Ordinal);
         Assert.NotEqual(Request, request);
@@ -60,14 +60,14 @@ public class WebSocketUpgradeTests
     [InlineData("connection: upgrade\r\n", "")]
     [InlineData("\r\n\r\n", "\r\nSec-WebSocket-Extensions: permessage-deflate\r\n\r\n")]
     [InlineData("\r\n\r\n", "\r\nSec-WebSocket-Protocol: chat\r\n\r\n")]
-    public void A_response_that_does_not_fit_is_a_refusal(string part, string instead)
+    public void Invalid_upgrade_response_is_rejected(string part, string instead)
     {
         Assert.Null(WebSocketUpgrade.Refusal(Encoding.ASCII.GetBytes(Response), Key));
         Assert.NotNull(WebSocketUpgrade.Refusal(Encoding.ASCII.GetBytes(Response.Replace(part, instead, StringComparison.Ordinal)), Key));
     }
 
     [Property]
-    public bool Random_bytes_in_a_request_are_answered_and_never_throw(byte[] noise, int at)
+    public bool Request_with_random_bytes_gets_a_status_and_never_throws(byte[] noise, int at)
     {
         var request = Encoding.ASCII.GetBytes(Request);
         at = (int)((uint)at % (uint)request.Length);
@@ -77,7 +77,7 @@ public class WebSocketUpgradeTests
     }
 
     [Property]
-    public bool A_head_is_read_alike_in_pieces_of_any_size_and_what_follows_is_kept(byte[] behind, byte seed)
+    public bool HTTP_header_is_read_for_any_chunk_size_and_trailing_bytes_are_preserved(byte[] behind, byte seed)
     {
         var head = Encoding.ASCII.GetBytes(Request);
         using var stream = new Trickle([.. head, .. behind], new Random(seed));
@@ -90,7 +90,7 @@ public class WebSocketUpgradeTests
     [Theory]
     [InlineData(SwitchLimits.HttpHeadBytes + 1)]
     [InlineData(100)]
-    public async Task A_head_that_is_too_long_or_cut_off_is_an_io_error(int length)
+    public async Task Oversized_or_truncated_HTTP_header_throws_IOException(int length)
     {
         var bytes = new byte[length];
         Array.Fill(bytes, (byte)'a');

@@ -10,7 +10,7 @@ public class YamuxAdvisoryTests
 
     /// <summary>CVE-2026-32314: a data frame that opens a stream and declares one byte more than the initial window.</summary>
     [Fact]
-    public void GHSA_vxx9_2994_q338_an_opening_frame_past_the_window_is_refused_at_its_header()
+    public void GHSA_vxx9_2994_q338_opening_frame_larger_than_the_window_is_rejected_at_its_header()
     {
         var listener = new YamuxSession(dialer: false, new YamuxOptions(), _host);
         var header = Frame(YamuxType.Data, YamuxFlags.Syn, 1, YamuxOptions.InitialWindow + 1);
@@ -24,7 +24,7 @@ public class YamuxAdvisoryTests
     [Theory]
     [InlineData(uint.MaxValue)]
     [InlineData(uint.MaxValue - YamuxOptions.InitialWindow + 1)]
-    public void GHSA_4w32_2493_32g7_a_window_never_grows_past_what_a_counter_holds(uint delta)
+    public void GHSA_4w32_2493_32g7_window_update_that_overflows_the_send_window_is_rejected(uint delta)
     {
         var dialer = new YamuxSession(dialer: true, new YamuxOptions(), _host);
         var stream = dialer.Open(Start);
@@ -33,7 +33,7 @@ public class YamuxAdvisoryTests
     }
 
     [Fact]
-    public void The_largest_window_that_a_counter_holds_is_taken()
+    public void Send_window_can_grow_to_the_maximum_uint32_value()
     {
         var dialer = new YamuxSession(dialer: true, new YamuxOptions(), _host);
         var stream = dialer.Open(Start);

@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Libp2p.Yamux;
 public class YamuxPairProperties
 {
     [Property(MaxTest = 25)]
-    public void Whatever_is_written_arrives_in_order_and_every_stream_is_forgotten(int seed)
+    public void All_written_data_arrives_in_order_and_every_closed_stream_is_removed(int seed)
     {
         var random = new Random(seed);
         var options = new YamuxOptions { MaxInboundStreams = 50 };
@@ -73,7 +73,7 @@ public class YamuxPairProperties
     }
 
     [Fact]
-    public void Random_and_mutated_frames_raise_only_the_protocols_own_error()
+    public void Random_and_mutated_frames_throw_only_YamuxException()
     {
         var random = new Random(5);
         for (var i = 0; i < 20_000; i++)

@@ -12,7 +12,7 @@ public class YamuxSessionTests
     public YamuxSessionTests() => _listener = new YamuxSession(dialer: false, Options, _host);
 
     [Fact]
-    public void A_header_has_the_wire_form_of_the_specification()
+    public void Headers_match_the_wire_format_of_the_specification()
     {
         var session = new YamuxSession(dialer: true, Options, _host);
         var stream = session.Open(Start);
@@ -32,7 +32,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void The_listener_numbers_its_streams_even_and_the_dialer_odd()
+    public void Listener_uses_even_stream_ids_and_dialer_uses_odd_ids()
     {
         Assert.Equal([2u, 4u], new[] { _listener.Open(Start).Id, _listener.Open(Start).Id });
         var dialer = new YamuxSession(dialer: true, Options, _host);
@@ -40,7 +40,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void The_first_answer_to_a_stream_carries_the_acknowledgement()
+    public void First_frame_sent_on_an_inbound_stream_carries_the_ACK_flag()
     {
         Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
         var stream = Assert.Single(_host.Opened);
@@ -51,7 +51,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void The_stream_that_passes_what_a_connection_may_hold_unread_is_reset_and_the_others_go_on()
+    public void Stream_that_exceeds_the_unread_budget_is_reset_and_other_streams_continue()
     {
         var session = new YamuxSession(dialer: false, Options with { UnreadBudget = 1000 }, _host);
         Receive(session, YamuxType.Data, YamuxFlags.Syn, 1, new byte[600]);
@@ -73,7 +73,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void Data_may_ride_on_the_opening_frame_and_fin_takes_effect_after_it()
+    public void Opening_frame_can_carry_data_and_FIN_applies_after_the_data()
     {
         Receive(YamuxType.Data, YamuxFlags.Syn | YamuxFlags.Fin, 1, 3, "abc"u8.ToArray());
         Assert.Equal("abc"u8.ToArray(), _host.Received[1].ToArray());
@@ -81,7 +81,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void Bytes_before_a_reset_are_kept()
+    public void Data_received_before_a_reset_is_kept()
     {
         Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
         Receive(YamuxType.Data, YamuxFlags.None, 1, 3, "abc"u8.ToArray());
@@ -92,7 +92,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void Writing_stops_at_the_window_and_goes_on_when_it_opens()
+    public void Writing_stops_at_the_send_window_and_resumes_after_a_window_update()
     {
         var stream = _listener.Open(Start);
         var data = new byte[300_000];
@@ -111,7 +111,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void The_window_opens_again_only_for_what_was_consumed()
+    public void Window_update_covers_only_consumed_bytes()
     {
         Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
         Receive(YamuxType.Data, YamuxFlags.None, 1, 200_000, new byte[200_000]);
@@ -124,7 +124,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void A_window_that_is_used_up_within_four_round_trips_grows_up_to_its_limit()
+    public void Window_consumed_within_four_round_trips_grows_up_to_the_maximum()
     {
         var now = Start;
         _listener.Ping(now);
@@ -145,7 +145,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void A_slow_reader_keeps_its_small_window()
+    public void Window_does_not_grow_for_a_slow_reader()
     {
         _listener.Ping(Start);
         Receive(YamuxType.Ping, YamuxFlags.Ack, 0, 0, now: TimeSpan.FromMilliseconds(1));
@@ -156,7 +156,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void Streams_past_the_backlog_or_the_limit_are_reset()
+    public void Streams_over_the_ACK_backlog_or_the_inbound_limit_are_reset()
     {
         for (var id = 1u; id <= 7; id += 2)
         {
@@ -174,7 +174,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void Frames_for_a_stream_that_was_reset_here_are_skipped()
+    public void Frames_for_a_locally_reset_stream_are_ignored()
     {
         Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
         _listener.Reset(_host.Opened[0]);
@@ -199,10 +199,10 @@ public class YamuxSessionTests
     [InlineData("00000000000000017fffffff")] // 2 GiB for a stream that does not exist
     [InlineData("000100010000000100000000" + "000100010000000100000000")] // opens the same stream twice
     [InlineData("0001000100000001fffc0000")] // grows the window beyond 4 GiB
-    public void Whoever_breaks_the_rules_is_found_out(string hex) => Assert.Throws<YamuxException>(() => _listener.Receive(Convert.FromHexString(hex), Start));
+    public void Protocol_violation_throws_YamuxException(string hex) => Assert.Throws<YamuxException>(() => _listener.Receive(Convert.FromHexString(hex), Start));
 
     [Fact]
-    public void Data_after_fin_and_data_past_the_window_break_the_rules()
+    public void Data_after_FIN_or_beyond_the_window_throws_YamuxException()
     {
         Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
         Receive(YamuxType.WindowUpdate, YamuxFlags.Fin, 1, 0);
@@ -217,7 +217,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void A_ping_goes_out_every_thirty_seconds_and_silence_ends_the_session()
+    public void Ping_is_sent_after_30_seconds_and_a_missing_pong_ends_the_session()
     {
         _listener.Tick(TimeSpan.FromSeconds(29));
         Assert.Empty(_host.Frames);
@@ -229,7 +229,7 @@ public class YamuxSessionTests
     }
 
     [Fact]
-    public void A_stream_whose_remote_never_closes_is_reset_after_lingering()
+    public void Stream_that_the_remote_never_closes_is_reset_after_the_linger_timeout()
     {
         Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
         _listener.CloseWrite(_host.Opened[0]);

@@ -26,7 +26,7 @@ public class TransferStateTests
     [InlineData("transfer-closed:1", "0a043078616110d804")]
     [InlineData("transfer-opened:1", "0a0430786161120430786262")]
     [InlineData("transfer-failed:1", "0a043078616112026e6f")]
-    public void Each_event_has_frozen_bytes_and_comes_back_from_them(string manifest, string hex)
+    public void Event_round_trips_through_its_frozen_bytes(string manifest, string hex)
     {
         var bytes = TransferJournal.Format.ToBytes(Records[manifest]);
         Assert.Equal(manifest, TransferJournal.Format.ManifestOf(Records[manifest]));
@@ -36,7 +36,7 @@ public class TransferStateTests
     }
 
     [Property(MaxTest = 300)]
-    public void Wherever_it_is_cut_off_one_channel_is_opened_with_what_came_back(int seed)
+    public void Interrupted_transfer_opens_exactly_one_channel_with_the_refunded_amount(int seed)
     {
         var random = new Random(seed);
         var world = new World(random);
@@ -75,7 +75,7 @@ public class TransferStateTests
     }
 
     [Fact]
-    public void A_channel_that_cannot_be_moved_is_refused_with_what_to_do()
+    public void Channel_that_cannot_be_transferred_is_refused_with_a_specific_error_code()
     {
         var open = Channel("0xaa", 808080, 1000, 400);
         string? Code(PayerChannelView? channel, ulong to = 8453) =>
@@ -98,7 +98,7 @@ public class TransferStateTests
     }
 
     [Fact]
-    public void A_refusal_for_good_ends_it_and_says_where_the_money_is()
+    public void Permanent_refusal_fails_the_transfer_and_reports_where_the_funds_are()
     {
         var state = new TransferState().Apply(Records["transfer-begun:1"]);
         Assert.Null(TransferState.Decide(state.Transfers[new("0xaa")], new Refusal(ErrorCodes.PeerUnreachable, "away")));

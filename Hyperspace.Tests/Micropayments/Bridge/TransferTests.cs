@@ -27,7 +27,7 @@ public sealed class TransferTests
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_is_left_is_refunded_on_one_chain_and_deposited_on_the_other(bool restarts)
+    public async Task Remaining_deposit_is_refunded_on_one_chain_and_deposited_on_the_other(bool restarts)
     {
         await using var on = await TwoChains.StartAsync();
         var opened = await on.PayerAsync<PayerChannelView>(new PayerChannelCommands.Open(ChannelPair.Key, Amount.MicroUsdc(1_000), From));
@@ -69,7 +69,7 @@ public sealed class TransferTests
     }
 
     [SkippableFact]
-    public async Task Without_tokens_on_the_other_chain_nothing_is_closed()
+    public async Task Transfer_without_enough_tokens_on_the_target_chain_leaves_the_channel_open()
     {
         await using var on = await TwoChains.StartAsync(tokensOnSecond: 500);
         var opened = await on.PayerAsync<PayerChannelView>(new PayerChannelCommands.Open(ChannelPair.Key, Amount.MicroUsdc(1_000), From));

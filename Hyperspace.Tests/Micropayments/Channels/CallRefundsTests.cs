@@ -17,7 +17,7 @@ public class CallRefundsTests
     );
 
     [Fact]
-    public void What_a_failed_call_cost_is_balance_for_the_next_and_is_given_back_once()
+    public void Failed_call_is_refunded_once_as_balance_for_the_next_call()
     {
         var state = Done(Paid, Paid.Decide(Refund("a", 100)));
         Assert.Equal((0UL, 100UL, 100UL), (state.SpentMicro, state.AcceptedMicro, state.CallRefundsMicro));
@@ -39,7 +39,7 @@ public class CallRefundsTests
     }
 
     [Fact]
-    public void Nothing_is_given_back_of_what_was_served_not_paid_or_settled()
+    public void Served_unpaid_or_settled_call_is_not_refunded()
     {
         Assert.Equal(ErrorCodes.Conflict, CodeOf(Paid, Refund("a", 99)));
         Assert.Equal(ErrorCodes.Conflict, CodeOf(Paid, Refund("b", 100)));
@@ -55,7 +55,7 @@ public class CallRefundsTests
     }
 
     [Fact]
-    public void Served_calls_cover_as_much_of_failed_ones()
+    public void Served_calls_cover_refunds_up_to_the_same_amount()
     {
         var state = Done(Paid, Paid.Decide(new PayeeChannelCommands.Delivered(ChannelPair.ChannelId, "a")));
         state = Done(state, state.Decide(ChannelPair.Accept("b", 160, 60)));
@@ -66,7 +66,7 @@ public class CallRefundsTests
     }
 
     [Fact]
-    public void A_run_that_its_payees_process_took_along_is_distinguished_from_one_that_goes_on_and_from_a_payment_by_hand()
+    public void Run_lost_in_a_payee_crash_is_distinguished_from_a_running_call_and_a_manual_payment()
     {
         Assert.Equal((false, true), Run(Paid));
         var recovered = ChannelPair.OpenPayee with { IsRecovered = true };
@@ -78,7 +78,7 @@ public class CallRefundsTests
     }
 
     [Fact]
-    public void Whether_a_call_is_given_back_is_asked_until_the_payee_says_it_also_after_a_restart()
+    public void Refund_is_awaited_across_a_restart_until_the_payee_grants_or_denies_it()
     {
         var payer = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100));
         Assert.Null(payer.Await("a", null));
@@ -103,7 +103,7 @@ public class CallRefundsTests
     }
 
     [Fact]
-    public void The_calls_that_sessions_paid_last_are_known_after_a_restart()
+    public void Most_recent_session_payments_survive_a_restart()
     {
         var payer = Enumerable
             .Range(1, ChannelLimits.MaxLastPaid + 2)
@@ -127,7 +127,7 @@ public class CallRefundsTests
     [Theory]
     [InlineData(60UL)]
     [InlineData(150UL)]
-    public void What_was_given_back_is_not_counted_again_when_its_record_comes_after_the_journals_were_reconciled(ulong lost)
+    public void Refund_is_not_counted_twice_when_its_record_arrives_after_reconciliation(ulong lost)
     {
         var payer = ChannelPair
             .OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100))
@@ -160,7 +160,7 @@ public class CallRefundsTests
     }
 
     [Fact]
-    public void A_refund_of_a_channel_that_another_one_has_followed_is_taken_there()
+    public void Refund_for_a_replaced_channel_is_applied_to_that_channel()
     {
         var payer = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100));
         payer = payer.Apply(payer.Resolve("a", accepted: true)!);

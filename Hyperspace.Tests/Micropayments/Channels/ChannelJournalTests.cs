@@ -95,7 +95,7 @@ public class ChannelJournalTests
 
     [Theory]
     [MemberData(nameof(Manifests))]
-    public void Its_bytes_are_written_and_read_as_ever(string manifest)
+    public void Record_round_trips_through_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
         Assert.Equal(manifest, ChannelJournal.Format.ManifestOf(record));
@@ -106,7 +106,7 @@ public class ChannelJournalTests
     }
 
     [Fact]
-    public void A_payers_snapshot_from_before_there_could_be_several_vouchers_in_flight_is_read()
+    public void Legacy_payer_snapshot_with_a_single_in_flight_voucher_is_readable()
     {
         var state = (
             (PayerChannelSnapshot)
@@ -120,6 +120,6 @@ public class ChannelJournalTests
     }
 
     [Fact]
-    public void No_record_is_without_frozen_bytes() =>
+    public void Every_manifest_has_frozen_bytes() =>
         Assert.Equal(ChannelJournal.Format.Manifests.Order(StringComparer.Ordinal), Frozen.Keys.Order(StringComparer.Ordinal));
 }

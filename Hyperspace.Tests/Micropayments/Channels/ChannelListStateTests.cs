@@ -10,7 +10,7 @@ public class ChannelListStateTests
     private const ulong MaxCreditMicro = 1_000;
 
     [Fact]
-    public void A_payers_deposits_add_up_to_its_credit_at_most_and_each_payer_has_its_own()
+    public void Total_deposits_are_capped_by_each_payers_own_credit_limit()
     {
         var state = Admit(Admit(new ChannelListState(), "a", "payer", 600), "b", "payer", 400);
         Assert.Equal(
@@ -25,7 +25,7 @@ public class ChannelListStateTests
     }
 
     [Fact]
-    public void What_each_owes_the_other_is_netted_and_money_that_came_another_way_counts()
+    public void Mutual_debts_are_netted_and_external_payments_are_counted()
     {
         var state = Admit(new ChannelListState(), "a", "payer", 1_000);
         var more = new ChannelListCommands.AdmitPayee(new("b"), "payer", Amount.MicroUsdc(300));
@@ -44,7 +44,7 @@ public class ChannelListStateTests
     }
 
     [Fact]
-    public void A_payer_may_have_a_limit_of_its_own()
+    public void Credit_limit_can_be_overridden_per_payer()
     {
         var state = new ChannelListState();
         var set = new CreditCommands.SetLimit("payer", Currency.Usdc, Amount.MicroUsdc(2_000));
@@ -69,7 +69,7 @@ public class ChannelListStateTests
     }
 
     [Fact]
-    public void A_listed_channel_is_listed_once()
+    public void Listing_a_channel_twice_is_idempotent()
     {
         var state = Admit(new ChannelListState(), "a", "payer", 1_000);
         Assert.Equal((null, null), state.Decide(new ChannelListCommands.AdmitPayee(new("a"), "payer", Amount.MicroUsdc(1_000)), MaxCreditMicro));
@@ -79,7 +79,7 @@ public class ChannelListStateTests
     }
 
     [Fact]
-    public void One_payer_has_so_many_channels_and_no_more()
+    public void Channel_over_the_per_payer_maximum_is_refused()
     {
         var state = new ChannelListState();
         for (var i = 0; i < ChannelLimits.MaxPerPayer; i++)
@@ -94,7 +94,7 @@ public class ChannelListStateTests
     }
 
     [Fact]
-    public void The_list_is_bounded_on_both_sides()
+    public void Channel_count_is_bounded_for_payers_and_payees()
     {
         var state = new ChannelListState();
         for (var i = 0; i < ChannelLimits.MaxChannels; i++)

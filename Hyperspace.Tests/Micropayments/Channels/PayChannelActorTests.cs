@@ -36,7 +36,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_channel_opens_pays_survives_a_restart_of_both_sides_and_goes_on()
+    public async Task Channel_keeps_its_state_and_accepts_payments_after_both_sides_restart()
     {
         await PayAndServeAsync("a", 100);
         await PayAndServeAsync("b", 150);
@@ -61,7 +61,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_start_the_payee_is_asked_once_before_the_first_payment_and_nothing_is_signed_until_it_answers()
+    public async Task Restarted_payer_queries_the_payee_once_and_signs_nothing_until_it_responds()
     {
         await PayAndServeAsync("a", 100);
         await _payer.RestartAsync();
@@ -77,7 +77,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_payee_that_metered_more_of_a_stream_than_it_told_is_paid_again_after_the_payers_next_start()
+    public async Task Payments_continue_after_a_payer_restart_when_the_payee_metered_more_than_it_reported()
     {
         var stream = await PayAsync("s", 110);
         var (channel, payees) = (ChannelIds.ToId(stream.Voucher.ChannelId.Span), _payee.Get<ActorKeys.PayeeChannels>());
@@ -99,7 +99,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Payments_wait_for_the_voucher_in_flight()
+    public async Task Payment_waits_for_the_in_flight_voucher()
     {
         var first = await PayAsync("a", 100);
         var second = Payer.Ask<VoucherSigned>(Pay("b", 100), EngineFixture.Timeout);
@@ -114,7 +114,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_window_of_payments_is_in_flight_at_once_arrives_in_any_order_and_survives_a_restart()
+    public async Task Window_of_in_flight_payments_arrives_in_any_order_and_survives_a_restart()
     {
         _window = 8;
         await _payer.DisposeAsync();
@@ -136,7 +136,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_channel_is_opened_by_hand_paid_over_topped_up_and_closed_to_the_unit()
+    public async Task Manual_channel_is_opened_paid_topped_up_and_closed_with_exact_amounts()
     {
         var opened = await Payer.Ask<PayerChannelView>(new PayerChannelCommands.Open(ChannelPair.Key, Amount.MicroUsdc(500)), EngineFixture.Timeout);
         Assert.Equal((500UL, false), (opened.Deposit.MicroUnits, opened.OnChain));
@@ -173,7 +173,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_closing_goes_on_when_the_payee_can_be_reached_again_or_after_a_restart()
+    public async Task Close_resumes_after_a_restart_once_the_payee_is_reachable()
     {
         Assert.Equal(700UL, (await PayAndServeAsync("a", 700)).Voucher.CumulativeMicro);
         _network.Reachable = false;
@@ -186,7 +186,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refused_payment_frees_the_amount_and_the_next_voucher_uses_it()
+    public async Task Refused_payment_releases_its_amount_for_the_next_voucher()
     {
         await PayAsync("a", 100);
         Assert.Equal(new PaymentStatus("a", PaymentOutcome.Refused, Amount.MicroUsdc(0)), await ReportAsync("a", PaymentOutcome.Refused));
@@ -194,7 +194,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_voucher_in_flight_at_a_restart_is_resolved_by_the_payees_word()
+    public async Task Voucher_in_flight_during_a_restart_is_resolved_by_querying_the_payee()
     {
         var paid = await PayAsync("a", 100);
         await AcceptAsync(paid.Voucher, "a", 100);
@@ -211,7 +211,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task While_the_payee_cannot_be_asked_the_payment_stays_pending_and_is_settled_later()
+    public async Task Payment_stays_pending_while_the_payee_is_unreachable_and_is_resolved_later()
     {
         var paid = await PayAsync("a", 100);
         await AcceptAsync(paid.Voucher, "a", 100);
@@ -228,7 +228,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task After_a_stream_broke_its_payee_meters_no_more_and_the_next_payment_counts_at_once(bool restarts)
+    public async Task Broken_stream_is_no_longer_metered_and_the_next_payment_is_accepted_immediately(bool restarts)
     {
         var paid = await Payer.Ask<VoucherSigned>(Pay("s", 100) with { Streams = true }, EngineFixture.Timeout);
         var id = ChannelIds.ToId(paid.Voucher.ChannelId.Span);
@@ -253,7 +253,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_caller_that_dies_with_its_voucher_does_not_hold_up_the_next()
+    public async Task Caller_that_never_reports_its_voucher_does_not_block_the_next_payment()
     {
         var paid = await PayAsync("a", 100);
         await AcceptAsync(paid.Voucher, "a", 100);
@@ -261,7 +261,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nothing_is_signed_for_a_payee_that_cannot_be_reached()
+    public async Task No_voucher_is_signed_for_an_unreachable_payee()
     {
         _network.Reachable = false;
         Assert.Equal(ErrorCodes.PeerUnreachable, (await Payer.Ask<Refusal>(Pay("a", 100), EngineFixture.Timeout)).Code);
@@ -273,7 +273,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_withdrawn_payment_is_refused_and_costs_nothing()
+    public async Task Canceled_payment_is_refused()
     {
         await PayAsync("a", 100);
         var waiting = Payer.Ask<object>(Pay("b", 100), EngineFixture.Timeout);
@@ -282,7 +282,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_payers_deposits_together_stay_within_the_credit_limit_also_after_a_restart()
+    public async Task Total_deposits_of_a_payer_stay_within_the_credit_limit_after_a_restart()
     {
         Assert.IsType<PayeeChannelView>(await OpenAsync(1, 3_000));
         Assert.IsType<PayeeChannelView>(await OpenAsync(1, 3_000));
@@ -298,7 +298,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_used_up_deposit_is_raised_until_the_payees_credit_is_used_up()
+    public async Task Exhausted_deposit_is_topped_up_until_the_credit_limit_is_reached()
     {
         for (var i = 1UL; i <= 7; i++)
         {
@@ -333,7 +333,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_channel_that_another_one_has_followed_says_so_and_its_rest_comes_back()
+    public async Task Replaced_channel_is_reported_and_closing_it_releases_the_unused_credit()
     {
         // Reproduces a legacy payer, which replaced a channel once its deposit was exhausted.
         await PayAndServeAsync("a", 700);
@@ -381,7 +381,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         Assert.Single((await _payee.Get<ActorKeys.Channels>().Ask<PeerCredits>(command, EngineFixture.Timeout)).Credits);
 
     [Fact]
-    public async Task A_price_over_the_usual_deposit_opens_a_channel_that_holds_it()
+    public async Task Price_above_the_default_deposit_opens_a_channel_with_a_larger_deposit()
     {
         Assert.Equal(4_000UL, (await PayAndServeAsync("a", 4_000)).Voucher.CumulativeMicro);
         Assert.Equal(5_000UL, (await PayAndServeAsync("b", 1_000)).Voucher.CumulativeMicro);
@@ -389,7 +389,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_channel_is_shown_to_its_payer_only()
+    public async Task Channel_status_is_visible_only_to_its_payer()
     {
         var paid = await PayAndServeAsync("a", 100);
         var query = new ChannelQuery { ChannelId = paid.Voucher.ChannelId, RequestId = "a" }.ToByteArray();
@@ -412,7 +412,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     [InlineData(RpcMethods.ChannelStatus, "")]
     [InlineData(RpcMethods.ChannelStatus, "0a0101")]
     [InlineData(RpcMethods.ChannelStatus, "ffffffffff")]
-    public async Task A_malformed_request_is_an_invalid_argument(string method, string hex)
+    public async Task Malformed_request_is_rejected_as_an_invalid_argument(string method, string hex)
     {
         var error = await Assert.ThrowsAsync<RpcException>(() =>
             _payerRpc.CallUnaryAsync(ChannelPair.Payee.PeerId, method, Convert.FromHexString(hex), EngineFixture.Timeout)

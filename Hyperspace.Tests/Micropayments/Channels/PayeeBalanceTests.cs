@@ -14,7 +14,7 @@ public class PayeeBalanceTests
     private static readonly PayeeChannelState Taken = Done(ChannelPair.OpenPayee, ChannelPair.OpenPayee.Decide(Take(300)));
 
     [Fact]
-    public void A_voucher_without_a_request_adds_to_the_balance_and_a_lower_one_changes_nothing()
+    public void Voucher_without_a_request_raises_the_balance_and_a_lower_voucher_changes_nothing()
     {
         Assert.Equal((300UL, 0UL), (Taken.AcceptedMicro, Taken.SpentMicro));
         foreach (var cumulative in (ulong[])[0, 299, 300])
@@ -33,7 +33,7 @@ public class PayeeBalanceTests
     }
 
     [Fact]
-    public void Spending_stops_where_the_vouchers_end_and_says_what_is_required()
+    public void Spend_above_the_voucher_balance_is_refused_with_the_required_amount()
     {
         var spent = Done(Taken, Taken.Decide(Spend("a", 200)));
         var refused = (VoucherRefused)spent.Decide(Spend("b", 101)).Reply;
@@ -43,7 +43,7 @@ public class PayeeBalanceTests
     }
 
     [Fact]
-    public void The_same_request_is_charged_once_and_for_one_amount()
+    public void Repeated_request_is_charged_once_and_cannot_change_its_amount()
     {
         var spent = Done(Taken, Taken.Decide(Spend("a", 200)));
         var again = spent.Decide(Spend("a", 200));
@@ -55,7 +55,7 @@ public class PayeeBalanceTests
     }
 
     [Fact]
-    public void A_channel_on_trust_closes_with_what_was_spent_and_the_rest_goes_back()
+    public void Credit_channel_settles_the_spent_amount_and_refunds_the_rest_on_close()
     {
         var spent = Done(Taken, Taken.Decide(Spend("a", 200)));
         Assert.Equal(200UL, ((VoucherRefused)spent.Decide(Close(199), Self).Reply).Required!.Value.MicroUnits);
@@ -72,7 +72,7 @@ public class PayeeBalanceTests
     }
 
     [Fact]
-    public void A_channel_of_the_escrow_opens_as_the_chain_has_it_and_ends_when_its_payer_asks()
+    public void Escrow_channel_opens_from_chain_state_and_ends_when_the_payer_requests_a_close()
     {
         var own = ChannelPair.PayeeTerms;
         var open = new PayeeChannelCommands.OpenOnChain(ChannelPair.ChannelId, 5, ChannelDomain.Legacy);

@@ -13,7 +13,7 @@ public class PayeeChannelStateTests
     private static readonly PayeeChannelState Used = Take(ChannelPair.OpenPayee, ChannelPair.Accept("first", 300, 100));
 
     [Fact]
-    public void A_voucher_that_covers_the_price_is_accepted_and_the_price_is_spent()
+    public void Voucher_that_covers_the_price_is_accepted_and_the_price_is_spent()
     {
         var decision = Used.Decide(ChannelPair.Accept("second", 400, 150));
         Assert.Equal(
@@ -89,7 +89,7 @@ public class PayeeChannelStateTests
 
     [Theory]
     [MemberData(nameof(Refusals))]
-    public void A_voucher_that_does_not_count_changes_nothing_and_says_where_the_channel_stands(string what, string code, object accept)
+    public void Invalid_voucher_changes_nothing_and_returns_the_channel_status(string what, string code, object accept)
     {
         var decision = Used.Decide((PayeeChannelCommands.Accept)accept);
         Assert.True(decision.Event is null, what);
@@ -106,7 +106,7 @@ public class PayeeChannelStateTests
     }
 
     [Fact]
-    public void A_voucher_that_is_not_above_what_was_accepted_serves_what_the_balance_covers()
+    public void Voucher_below_the_accepted_amount_is_served_if_the_balance_covers_the_price()
     {
         // Two concurrent vouchers arrive out of order.
         var decision = Used.Decide(ChannelPair.Accept("second", 200, 200));
@@ -117,14 +117,14 @@ public class PayeeChannelStateTests
     }
 
     [Fact]
-    public void A_channel_that_was_not_opened_accepts_nothing() =>
+    public void Unopened_channel_refuses_vouchers() =>
         Assert.Equal(
             ErrorCodes.ChannelNotFound,
             ((VoucherRefused)new PayeeChannelState(ChannelPair.ChannelId).Decide(ChannelPair.Accept("r", 100, 100)).Reply).Code
         );
 
     [Fact]
-    public void The_same_request_with_the_same_voucher_is_not_charged_again()
+    public void Repeated_request_with_the_same_voucher_is_not_charged_again()
     {
         var again = Used.Decide(ChannelPair.Accept("first", 300, 100));
         Assert.Null(again.Event);
@@ -136,7 +136,7 @@ public class PayeeChannelStateTests
     }
 
     [Fact]
-    public void A_request_that_was_called_unpaid_stays_unpaid()
+    public void Request_reported_as_unpaid_stays_unpaid()
     {
         var decision = Used.Decide(new PayeeChannelCommands.Resolve(ChannelPair.ChannelId, ChannelPair.PayerId, "late"));
         Assert.False(((PayeeChannelView)decision.Reply).RequestPaid);
@@ -150,7 +150,7 @@ public class PayeeChannelStateTests
     }
 
     [Fact]
-    public void Only_so_many_requests_may_be_voided_before_the_next_voucher()
+    public void Voided_requests_are_rate_limited_until_the_next_voucher()
     {
         var state = Used;
         for (var i = 0; i < ChannelLimits.MaxVoidedPerVoucher; i++)
@@ -165,7 +165,7 @@ public class PayeeChannelStateTests
     }
 
     [Fact]
-    public void The_oldest_request_is_forgotten_and_its_voucher_is_stale_then()
+    public void Oldest_request_is_evicted_at_capacity()
     {
         var state = Used.Apply(new PayeeChannelEvents.Opened(ChannelPair.PayerId, Rich()));
         for (var i = 1; i <= RecentRequests<PayeeRequest>.Capacity; i++)
@@ -185,7 +185,7 @@ public class PayeeChannelStateTests
     }
 
     [Fact]
-    public void A_channel_opens_once_and_the_same_request_again_tells_where_it_stands()
+    public void Repeated_open_request_is_idempotent_and_returns_the_channel_status()
     {
         var closed = new PayeeChannelState(ChannelPair.ChannelId);
         var decision = closed.Decide(ChannelPair.Open(), ChannelPair.PayeeTerms);
@@ -220,7 +220,7 @@ public class PayeeChannelStateTests
 
     [Theory]
     [MemberData(nameof(BadOpenings))]
-    public void A_channel_on_other_terms_is_refused(string what, object open)
+    public void Channel_with_invalid_terms_is_refused(string what, object open)
     {
         var command = (PayeeChannelCommands.Open)open;
         var decision = new PayeeChannelState(command.ChannelId).Decide(command, ChannelPair.PayeeTerms);

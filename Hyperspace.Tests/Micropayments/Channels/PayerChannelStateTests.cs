@@ -11,7 +11,7 @@ public class PayerChannelStateTests
     private static readonly PayerChannelState InFlight = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100));
 
     [Fact]
-    public void The_first_payment_opens_the_channel_and_a_pending_proposal_is_repeated_as_it_was()
+    public void First_payment_opens_the_channel_and_a_pending_proposal_is_retried_unchanged()
     {
         var fresh = new PayerChannelState(ChannelPair.Key);
         Assert.IsType<PayDecision.AskCredit>(fresh.Decide(ChannelPair.Pay("a", 100)));
@@ -22,7 +22,7 @@ public class PayerChannelStateTests
 
     /// <summary>Otherwise, the deposit would stay in the escrow and this peer would have no record of it.</summary>
     [Fact]
-    public void No_payment_puts_another_channel_in_the_place_of_one_that_is_being_funded()
+    public void Payment_does_not_replace_a_channel_that_is_being_funded()
     {
         var funding = new PayerChannelState(ChannelPair.Key).Apply(
             new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), ChannelPair.Terms, Funded: true)
@@ -36,7 +36,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void Payments_that_a_restored_journal_has_lost_count_when_the_payee_proves_them()
+    public void Payments_missing_from_a_restored_journal_count_when_the_payee_proves_them()
     {
         // The journal has 100 paid and "b" in flight, but the payee has served calls worth 400.
         var old = InFlight.Apply(InFlight.Resolve("a", accepted: true)!).Apply(new PayerChannelEvents.VoucherIssued("b", 50, 150));
@@ -62,7 +62,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void A_closed_channel_keeps_its_payee_when_the_next_one_is_refused()
+    public void Closed_channel_keeps_its_payee_when_the_next_channel_is_refused()
     {
         var after = ChannelPair
             .OpenPayer.Apply(new PayerChannelEvents.Closed(0, 1000))
@@ -78,7 +78,7 @@ public class PayerChannelStateTests
     [InlineData(1UL, null, 5_000UL)]
     [InlineData(7_001UL, 7_000UL, null)]
     [InlineData(5_001UL, null, null)]
-    public void A_deposit_is_within_the_credit_that_the_payee_tells_or_else_its_terms_do(ulong price, ulong? room, ulong? deposit)
+    public void Deposit_is_capped_by_the_reported_credit_or_else_by_the_payees_terms(ulong price, ulong? room, ulong? deposit)
     {
         var (happened, refusal) = MakeRoom(new PayerChannelState(ChannelPair.Key), price, room);
         Assert.Equal(deposit, (happened as PayerChannelEvents.Proposed)?.Terms.DepositMicro);
@@ -89,7 +89,7 @@ public class PayerChannelStateTests
     [InlineData(901UL, 7_000UL, 8_000UL)]
     [InlineData(950UL, 50UL, 1_050UL)]
     [InlineData(951UL, 50UL, null)]
-    public void An_open_deposit_is_raised_by_what_it_lacks_at_least(ulong price, ulong room, ulong? raised)
+    public void Top_up_covers_at_least_the_shortfall(ulong price, ulong room, ulong? raised)
     {
         // 100 of the deposit of 1,000 is spent.
         var used = InFlight.Apply(InFlight.Resolve("a", accepted: true)!);
@@ -98,7 +98,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void Of_two_rises_that_were_computed_from_one_deposit_the_second_is_refused()
+    public void Second_top_up_computed_from_the_same_deposit_is_refused()
     {
         var deposit = ChannelPair.OpenPayer.DepositMicro;
         var first = new PayerChannelCommands.TopUp(ChannelPair.Key, deposit + 100) { FromMicro = deposit };
@@ -110,7 +110,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void Each_voucher_signs_what_was_accepted_plus_the_price()
+    public void Voucher_amount_is_the_accepted_total_plus_the_price()
     {
         Assert.Equal(new PayDecision.Issue(new("a", 100, 100)), ChannelPair.OpenPayer.Decide(ChannelPair.Pay("a", 100)));
         var accepted = InFlight.Apply(InFlight.Resolve("a", accepted: true)!);
@@ -121,7 +121,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void One_voucher_is_in_flight_and_its_request_gets_the_same_again()
+    public void In_flight_voucher_blocks_other_payments_and_is_reused_for_the_same_request()
     {
         Assert.IsType<PayDecision.Wait>(InFlight.Decide(ChannelPair.Pay("b", 50)));
         Assert.Equal(new PayDecision.Repeat(100, 100), InFlight.Decide(ChannelPair.Pay("a", 100)));
@@ -169,7 +169,7 @@ public class PayerChannelStateTests
 
     [Theory]
     [MemberData(nameof(Refusals))]
-    public void A_payment_that_cannot_be_made_is_refused_with_a_code(string what, string code, object pay)
+    public void Invalid_payment_is_refused_with_a_specific_error_code(string what, string code, object pay)
     {
         var used = InFlight.Apply(InFlight.Resolve("a", accepted: true)!);
         var refuse = Assert.IsType<PayDecision.Refuse>(used.Decide((PayerChannelCommands.Pay)pay));
@@ -177,7 +177,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void A_wallet_that_is_not_proven_to_be_the_payees_gets_no_channel()
+    public void Channel_is_refused_for_a_wallet_that_is_not_bound_to_the_payee()
     {
         var fresh = new PayerChannelState(ChannelPair.Key);
         Assert.All(
@@ -200,11 +200,11 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void The_whole_deposit_can_be_spent() =>
+    public void Entire_deposit_can_be_spent() =>
         Assert.Equal(new PayDecision.Issue(new("b", 900, 1_000)), InFlight.Apply(InFlight.Resolve("a", accepted: true)!).Decide(ChannelPair.Pay("b", 900)));
 
     [Fact]
-    public void What_became_of_a_request_is_known_unless_it_is_in_flight()
+    public void Request_outcome_is_known_unless_the_request_is_in_flight()
     {
         Assert.Null(InFlight.OutcomeOf("a"));
         Assert.Equal(PaymentOutcome.Refused, InFlight.OutcomeOf("never signed")!.Outcome);
@@ -224,7 +224,7 @@ public class PayerChannelStateTests
     [InlineData(50UL, false, false, 50UL, 1)]
     [InlineData(301UL, false, false, 0UL, 0)]
     [InlineData(ulong.MaxValue, true, true, 100UL, 0)]
-    public void What_a_payee_holds_counts_as_paid_up_to_what_was_signed(ulong heldMicro, bool saysPaid, bool accepted, ulong acceptedMicro, int contradictions)
+    public void Amount_held_by_the_payee_counts_as_paid_up_to_the_signed_amount(ulong heldMicro, bool saysPaid, bool accepted, ulong acceptedMicro, int contradictions)
     {
         // A voucher for 300 was reported as refused before the voucher for 100 was signed.
         var state = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("dear", 300, 300));
@@ -249,7 +249,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void A_payee_that_twice_kept_what_it_had_called_refused_gets_nothing_more()
+    public void Payee_that_twice_keeps_a_refused_voucher_receives_no_more_payments()
     {
         var state = ChannelPair.OpenPayer;
         for (var i = 0; i < 2; i++)
@@ -275,7 +275,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void A_window_of_vouchers_signs_what_is_paid_what_is_in_flight_and_the_price()
+    public void Voucher_in_a_window_covers_the_paid_total_the_in_flight_total_and_the_price()
     {
         var state = ChannelPair.OpenPayer with { Window = 3 };
         foreach (var (id, price, cumulative) in ((string, ulong, ulong)[])[("a", 100, 100), ("b", 50, 150), ("c", 7, 157)])
@@ -312,7 +312,7 @@ public class PayerChannelStateTests
     [InlineData(90UL, 100UL)]
     [InlineData(300UL, 300UL)]
     [InlineData(301UL, 100UL)]
-    public void The_final_voucher_is_over_what_is_paid_or_what_the_payee_holds_vouchers_for(ulong requiredMicro, ulong finalMicro)
+    public void Final_voucher_covers_the_paid_amount_or_the_signed_amount_that_the_payee_requires(ulong requiredMicro, ulong finalMicro)
     {
         var state = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("dear", 300, 300));
         state = state.Apply(state.Resolve("dear", accepted: false)!).Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100));
@@ -321,7 +321,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void A_closed_channel_gives_its_credit_back_but_for_what_was_settled()
+    public void Closed_channel_releases_its_credit_except_for_the_settled_amount()
     {
         var used = InFlight.Apply(InFlight.Resolve("a", accepted: true)!).Apply(new PayerChannelEvents.ClosingBegun());
         Assert.Equal(ErrorCodes.ChannelNotFound, Assert.IsType<PayDecision.Refuse>(used.Decide(ChannelPair.Pay("b", 1))).Refusal.Code);
@@ -347,7 +347,7 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void A_refused_successor_leaves_the_channel_before_it_as_it_was()
+    public void Refused_replacement_leaves_the_previous_channel_unchanged()
     {
         var used = InFlight.Apply(InFlight.Resolve("a", accepted: true)!);
         Assert.IsType<PayDecision.AskCredit>(used.Decide(ChannelPair.Pay("b", 901)));

@@ -40,7 +40,7 @@ public class ReconciledChannelsTests
         ["no proof", "a stranger's proof", "a lower proof", "another payee", "another payer", "another currency", "another id", "a smaller deposit"];
 
     [Fact]
-    public void A_channel_payments_and_refunds_are_reconciled_once_and_the_next_voucher_is_what_the_payee_expects()
+    public void Channel_payments_and_refunds_are_reconciled_once_and_the_next_voucher_follows_them()
     {
         foreach (var before in (PayerChannelState[])[Unknown, ChannelPair.OpenPayer, Unknown.Apply(new PayerChannelEvents.Proposed("", ChannelPair.Terms))])
         {
@@ -52,7 +52,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void A_channel_that_was_opened_and_closed_is_known_to_be()
+    public void Unknown_closed_channel_is_reconciled_as_closed()
     {
         var closed = Reported.Clone();
         (closed.Standing.Open, closed.Standing.Closed, closed.Standing.SettledMicro) = (false, true, 400);
@@ -62,7 +62,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void A_channel_that_is_open_gives_way_only_to_an_open_one_over_which_was_paid()
+    public void Open_channel_is_replaced_only_by_an_open_channel_with_payments()
     {
         var other = Reported.Clone();
         other.Terms.Salt = AnotherSalt;
@@ -78,7 +78,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void A_debt_counts_for_the_peer_and_the_currency_that_it_was_made_for_and_for_no_other_with_the_same_wallet()
+    public void Debt_is_not_reconciled_for_another_peer_or_currency_with_the_same_wallet()
     {
         var keys = KeyPair.FromSeed([.. Enumerable.Repeat((byte)9, 32)]);
         var binding = IdentityBindings.Create(keys, ChannelPair.Payee.Wallet, DateTimeOffset.UnixEpoch.AddDays(20_000));
@@ -91,7 +91,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void A_channel_on_trust_that_had_followed_a_used_up_one_in_the_escrow_and_was_closed_is_in_the_books()
+    public void Closed_credit_channel_that_replaced_an_exhausted_escrow_channel_is_recorded()
     {
         var other = Reported.Clone();
         other.Terms.Salt = AnotherSalt;
@@ -105,7 +105,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void Of_a_deposit_in_an_escrow_its_chain_tells_whatever_the_payee_says()
+    public void Escrow_deposit_is_read_from_the_chain_regardless_of_the_payees_report()
     {
         var onTrust = Reported.Clone();
         (onTrust.Standing.Open, onTrust.Standing.Closed) = (false, true);
@@ -125,7 +125,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void A_deposit_that_is_not_in_the_escrow_counts_only_on_trust()
+    public void Deposit_missing_from_the_escrow_counts_only_for_a_credit_channel()
     {
         Assert.Same(Reported, Unknown.AsHeld(Reported, null));
         Assert.Null(Funded.AsHeld(Reported, null));
@@ -135,7 +135,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void A_closed_channel_over_which_nothing_was_paid_is_not_journalled()
+    public void Closed_channel_without_payments_is_not_journaled()
     {
         var closed = Reported.Clone();
         closed.Standing = new ChannelStanding
@@ -149,7 +149,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void What_a_payee_has_spent_beyond_what_it_said_is_booked_and_never_ends_the_payments()
+    public void Increase_in_the_payees_reported_spending_is_recorded_without_a_contradiction()
     {
         var state = Unknown.Apply(Reconcile(Unknown, Reported)!);
         var more = Reported.Clone();
@@ -164,7 +164,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void A_deposit_that_was_being_raised_is_not_that_of_the_next_channel()
+    public void Pending_top_up_does_not_carry_over_to_the_next_channel()
     {
         var raising = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.TopUpBegun(5_000));
         Assert.Equal(0UL, raising.Apply(new PayerChannelEvents.Proposed(ChannelPair.Key.PayeePeerId, ChannelPair.Terms)).ToppingUpMicro);
@@ -172,7 +172,7 @@ public class ReconciledChannelsTests
 
     [Theory]
     [MemberData(nameof(Lies))]
-    public void What_is_not_proven_changes_nothing(string lie)
+    public void Unproven_report_changes_nothing(string lie)
     {
         var reported = Reported.Clone();
         switch (lie)
@@ -208,7 +208,7 @@ public class ReconciledChannelsTests
     }
 
     [Fact]
-    public void Nothing_is_reconciled_on_another_peers_word_or_while_a_voucher_is_in_flight_or_a_deposit_on_its_way()
+    public void Reconciliation_is_skipped_for_a_wrong_binding_an_in_flight_voucher_or_a_pending_deposit()
     {
         Assert.Null(Unknown.Reconcile([Reported], ChannelPair.Stranger.Binding, ChannelPair.Payer.Wallet.Address));
         Assert.Null(Unknown.Reconcile([Reported], null, ChannelPair.Payer.Wallet.Address));

@@ -41,7 +41,7 @@ public class ReconciledEscrowTests
     };
 
     [Fact]
-    public async Task A_channel_in_an_escrow_is_found_again_with_the_deposit_that_its_chain_tells()
+    public async Task Escrow_channel_is_recovered_with_the_deposit_read_from_the_chain()
     {
         await using var payee = await StartAsync(ChannelPair.Payee);
         await using (var before = await StartAsync(ChannelPair.Payer))

@@ -34,7 +34,7 @@ public sealed class ReportedEscrowTests
     private static PayerChannelCommands.Pay Pay { get; } = ChannelPair.Pay("a", 50) with { Terms = Terms };
 
     [Fact]
-    public async Task What_the_escrow_holds_counts_and_not_what_the_payee_says_of_it()
+    public async Task Escrow_balance_overrides_the_deposit_that_the_payee_reports()
     {
         var channel = PayerChannelState.Propose(Pay, ChannelPair.Payer.Wallet.Address.Span, new byte[32], 1_000).Terms;
         Chain.Channel = new EscrowChannel(channel.Payer.Memory, channel.Payee.Memory, channel.Token.Memory, new byte[20], 1_000, 0, 0, Finalized: false);

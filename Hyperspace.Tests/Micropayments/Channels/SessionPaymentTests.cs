@@ -39,7 +39,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Over_the_budget_nothing_is_paid()
+    public async Task Payment_over_the_budget_is_refused()
     {
         Assert.Equal(Paid(700), await SendAsync("a", 700));
         Assert.Equal(ErrorCodes.BudgetExceeded, ((Refusal)await SendAsync("b", 301)).Code);
@@ -55,7 +55,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Many_at_once_stay_within_the_budget()
+    public async Task Concurrent_payments_stay_within_the_budget()
     {
         var sent = await Task.WhenAll(Enumerable.Range(0, 20).Select(i => SendAsync($"r{i}", 100)));
         Assert.Equal(10, sent.Count(s => s is PaymentStatus { Outcome: PaymentOutcome.Accepted }));
@@ -64,7 +64,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_same_request_is_paid_once_also_when_it_comes_twice_at_a_time()
+    public async Task Concurrent_duplicates_of_a_request_are_paid_once()
     {
         var sent = await Task.WhenAll(SendAsync("a", 400), SendAsync("a", 400), SendAsync("a", 400));
         Assert.All(sent, s => Assert.Equal(Paid(400), s));
@@ -76,7 +76,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_payment_whose_answer_was_lost_stays_reserved_and_is_paid_once(bool restarts)
+    public async Task Payment_with_a_lost_response_stays_reserved_and_is_paid_once(bool restarts)
     {
         _network.Answers = false;
         Assert.Equal(PaymentOutcome.Unknown, Assert.IsType<PaymentStatus>(await SendAsync("a", 600)).Outcome);
@@ -97,7 +97,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_payment_that_never_arrived_is_released_and_may_be_made_under_the_same_id()
+    public async Task Undelivered_payment_is_released_and_can_be_retried_with_the_same_id()
     {
         _network.Reachable = false;
         Assert.Equal(PaymentOutcome.Unknown, Assert.IsType<PaymentStatus>(await SendAsync("a", 600)).Outcome);
@@ -115,7 +115,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_the_channel_has_no_deposit_for_is_budget_again()
+    public async Task Payment_over_the_channel_deposit_releases_its_reservation()
     {
         await AskSessionAsync(new SessionCommands.Begin(SessionId.Of("ses_rich")!.Value, null, Amount.MicroUsdc(9_000), null));
         Assert.Equal(ErrorCodes.PaymentOverDeposit, ((Refusal)await SendAsync("a", 4_001, SessionId.Of("ses_rich"))).Code);

@@ -9,7 +9,7 @@ public class WaitingPaymentsTests
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
-    public void First_come_first_served_until_the_limit()
+    public void Queue_is_first_in_first_out_and_bounded()
     {
         var waiting = new WaitingPayments(_time, TimeSpan.FromSeconds(30));
         for (var i = 0; i < ChannelLimits.MaxWaiting; i++)
@@ -24,7 +24,7 @@ public class WaitingPaymentsTests
     }
 
     [Fact]
-    public void Only_those_that_waited_too_long_are_overdue()
+    public void Only_payments_past_the_timeout_are_overdue()
     {
         var waiting = new WaitingPayments(_time, TimeSpan.FromSeconds(30));
         waiting.TryAdd(ChannelPair.Pay("early", 1), ActorRefs.Nobody);
@@ -36,7 +36,7 @@ public class WaitingPaymentsTests
     }
 
     [Fact]
-    public void A_withdrawn_request_waits_no_more()
+    public void Canceled_request_is_removed_from_the_queue()
     {
         var waiting = new WaitingPayments(_time, TimeSpan.FromSeconds(30));
         waiting.TryAdd(ChannelPair.Pay("a", 1), ActorRefs.Nobody);

@@ -38,7 +38,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     public async Task DisposeAsync() => await _engine.DisposeAsync();
 
     [Fact]
-    public async Task One_authorization_offered_many_times_at_once_counts_once_also_after_a_restart()
+    public async Task Authorization_submitted_concurrently_counts_once_even_after_a_restart()
     {
         var answers = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
         Assert.Equal((1, 15), (answers.Cast<ChargeAccepted>().Count(a => !a.Repeated), answers.Cast<ChargeAccepted>().Count(a => a.Repeated)));
@@ -55,7 +55,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Many_authorizations_at_once_are_all_taken_once()
+    public async Task Concurrent_authorizations_are_each_accepted_once()
     {
         var answers = await Task.WhenAll(Enumerable.Range(0, 500).Select(n => AskAsync(Accept(n, $"{n}", micro: 100))));
         Assert.All(answers, answer => Assert.IsType<ChargeAccepted>(answer));
@@ -66,7 +66,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task When_the_journal_takes_nothing_all_who_wait_are_told_and_nothing_is_charged()
+    public async Task Journal_failure_is_reported_to_all_waiting_callers_and_nothing_is_charged()
     {
         await AskAsync(Accept(1, "a", micro: 100));
         _engine.SetFull("payments.db", true);
@@ -81,7 +81,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_failed_write_what_is_due_is_settled_though_nobody_asks()
+    public async Task Due_payments_are_settled_automatically_after_a_failed_write()
     {
         _chain.Outcome = ChainIntentStatus.Pending;
         await BuyAsync(1, 300_000);
@@ -93,7 +93,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_threshold_settles_all_of_it_and_each_authorization_is_one_wish()
+    public async Task Reaching_the_threshold_settles_every_authorization_with_one_intent_each()
     {
         await BuyAsync(1, 200_000);
         Assert.Empty(_chain.Submitted);
@@ -105,7 +105,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_comes_to_the_threshold_waits_for_no_timer()
+    public async Task Reaching_the_threshold_settles_without_waiting_for_the_timer()
     {
         await _engine.DisposeAsync();
         _checkInterval = TimeSpan.FromHours(1);
@@ -118,7 +118,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Pending_is_not_a_failure_and_nothing_is_released()
+    public async Task Pending_settlement_is_not_a_failure_and_stays_unsettled()
     {
         _chain.Outcome = ChainIntentStatus.Pending;
         await BuyAsync(1, 300_000);
@@ -129,7 +129,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_cannot_be_settled_is_barred_until_it_can()
+    public async Task Payer_is_blocked_after_a_failed_settlement_until_it_succeeds()
     {
         _chain.Outcome = ChainIntentStatus.Rejected;
         await BuyAsync(1, 300_000);
@@ -141,7 +141,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_open_at_the_end_is_settled_after_the_start_though_nobody_asks()
+    public async Task Unsettled_payments_are_resubmitted_automatically_after_a_restart()
     {
         _chain.Outcome = ChainIntentStatus.Pending;
         await BuyAsync(1, 300_000);
@@ -152,7 +152,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Settle_settles_whatever_it_is_worth()
+    public async Task Settle_command_settles_an_amount_below_the_threshold()
     {
         await BuyAsync(1, 1);
         await AskAsync(new ChargeCommands.Settle(_payer.Key));
@@ -160,7 +160,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_failed_call_is_given_back_also_after_a_restart_and_never_settled()
+    public async Task Failed_call_stays_refunded_after_a_restart_and_is_never_settled()
     {
         await AskAsync(Accept(1, "a", micro: 300_000));
         var failed = new ChargeCommands.Failed(_payer.Key, Id(1), "TOOL_FAILED: no", 200, "h");

@@ -52,7 +52,7 @@ public class ChargeJournalTests
 
     [Theory]
     [MemberData(nameof(Manifests))]
-    public void Its_bytes_are_written_and_read_as_ever(string manifest)
+    public void Record_round_trips_through_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
         Assert.Equal(manifest, ChargeJournal.Format.ManifestOf(record));
@@ -63,6 +63,6 @@ public class ChargeJournalTests
     }
 
     [Fact]
-    public void No_record_is_without_frozen_bytes() =>
+    public void Every_manifest_has_frozen_bytes() =>
         Assert.Equal(ChargeJournal.Format.Manifests.Order(StringComparer.Ordinal), Frozen.Keys.Order(StringComparer.Ordinal));
 }

@@ -23,7 +23,7 @@ public class ChargeStateTests
     private static readonly Payer Payer = new();
 
     [Fact]
-    public void A_credential_is_the_key_of_its_request()
+    public void Credential_acts_as_the_idempotency_key_of_its_request()
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a");
         foreach (var isServed in (bool[])[false, true])
@@ -43,7 +43,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void What_the_chain_shows_is_nobodys_key()
+    public void Credential_published_on_chain_no_longer_acts_as_an_idempotency_key()
     {
         var served = Served(Accepted(new ChargeState(Payer.Key), 1, "a", "k"), 1);
         foreach (var state in (ChargeState[])[served with { Shown = [Id(1)] }, served.Apply(new ChargeEvents.Settled(Id(1), "0x1", "0"))])
@@ -55,7 +55,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void After_a_crash_before_service_the_same_request_may_ask_again_and_no_other()
+    public void Only_the_same_request_can_reuse_a_credential_after_a_crash_before_service()
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a") with { InService = [] };
         Assert.Equal(ErrorCodes.Conflict, Refused(state, Accept(1, "b")));
@@ -65,7 +65,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void A_failed_call_is_not_charged_and_may_be_paid_anew_under_its_key()
+    public void Failed_call_is_not_charged_and_can_be_paid_again_with_the_same_key()
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a", "k");
         var ended = state.Decide(Failed(1), Now);
@@ -86,7 +86,7 @@ public class ChargeStateTests
 
     /// <summary>The seller waits only a limited time for this actor's reply, and then reports to the payer that nothing was charged.</summary>
     [Fact]
-    public void A_call_that_was_charged_although_its_payer_was_told_otherwise_is_given_back_until_its_chain_has_the_payment()
+    public void Call_reported_to_the_payer_as_uncharged_is_refunded_unless_the_payment_is_on_chain()
     {
         var served = Served(Accepted(new ChargeState(Payer.Key), 1, "a", "k"), 1);
         var told = served.Decide(Failed(1) with { PayerWasNotified = true }, Now);
@@ -100,7 +100,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void When_as_many_payments_are_remembered_as_can_be_those_that_ran_out_make_room()
+    public void Expired_payments_are_evicted_when_the_payment_limit_is_reached()
     {
         var (paid, over) = (Accepted(new ChargeState(Payer.Key), 1, "a"), Now.AddYears(1));
         var payment = paid.Payments[Id(1)];
@@ -117,7 +117,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void What_was_paid_for_served_calls_covers_failed_ones_and_a_few_a_day_are_free()
+    public void Refunds_are_limited_to_spending_on_served_calls_plus_a_daily_allowance()
     {
         var (state, nonce) = (new ChargeState(Payer.Key), 0);
         Assert.Equal(ChannelLimits.RefundsPerWindow, FailUntilCharged(Now));
@@ -153,7 +153,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void What_was_not_served_is_not_settled_and_given_back_when_nobody_asks_for_it()
+    public void Unserved_payment_is_not_settled_and_is_refunded_once_abandoned()
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a");
         var later = Now + Options.SettleAfter;
@@ -168,7 +168,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void A_sale_below_the_threshold_looks_at_itself_only()
+    public void Sale_below_the_threshold_checks_only_its_own_payment_for_settlement()
     {
         var state = Served(Accepted(Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1), 2, "b"), 2);
         var (sale, later) = (new ChargeEvents.Served(Id(2), 200, "h"), Now + Options.SettleAfter);
@@ -181,7 +181,7 @@ public class ChargeStateTests
     }
 
     [Property]
-    public void A_sale_leaves_nothing_for_later_that_it_has_made_due(byte sales, bool isAtOnce)
+    public void Check_after_a_sale_finds_every_payment_that_the_sale_made_due(byte sales, bool isAtOnce)
     {
         var (state, options) = (new ChargeState(Payer.Key), isAtOnce ? Options with { SettleAfter = TimeSpan.Zero } : Options);
         for (var n = 1; n <= 1 + (sales % 5); n++)
@@ -196,7 +196,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void An_authorization_is_settled_when_it_has_begun()
+    public void Authorization_is_settled_only_after_it_becomes_valid()
     {
         var authorization = Payer.Authorization(1, 4000, Now) with { ValidAfter = (ulong)Now.AddMinutes(4).ToUnixTimeSeconds(), ValidBefore = long.MaxValue };
         var state = new ChargeState(Payer.Key).Apply(new ChargeEvents.Accepted(authorization, "a", null, Now));
@@ -206,7 +206,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void An_idempotency_key_pays_once_whatever_credential_comes_with_it()
+    public void Idempotency_key_is_charged_once_regardless_of_the_credential()
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a", "k");
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false), state.Decide(Accept(2, "a", "k"), Options, Now).Reply);
@@ -217,7 +217,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void Credit_ends_at_the_cap_and_at_what_the_payer_holds()
+    public void Unsettled_total_is_limited_by_the_cap_and_the_payers_funds()
     {
         var state = Enumerable.Range(1, 5).Aggregate(new ChargeState(Payer.Key), (s, n) => Accepted(s, n, $"{n}"));
         Assert.Equal(ErrorCodes.RateLimited, Refused(state, Accept(6, "6")));
@@ -227,7 +227,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void One_call_may_cost_more_than_the_cap()
+    public void Single_call_may_cost_more_than_the_cap()
     {
         var state = new ChargeState(Payer.Key);
         state = state.Apply(state.Decide(Accept(1, "a", micro: 5_001), Options, Now).Event!);
@@ -235,7 +235,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void A_payer_that_owes_is_barred_until_it_is_settled()
+    public void Payer_with_a_debt_is_blocked_until_the_debt_is_settled()
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a");
         Assert.Null(state.Decide(Id(1), Intent("charge-other", ChainIntentStatus.Rejected)));
@@ -254,7 +254,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void It_is_settled_at_the_threshold_by_age_or_before_it_runs_out()
+    public void Payment_is_due_at_the_threshold_by_age_or_before_it_expires()
     {
         var state = Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1);
         Assert.Empty(state.Due(Options, Now));
@@ -267,7 +267,7 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void What_is_settled_and_over_is_forgotten_and_nothing_else()
+    public void Only_settled_and_expired_payments_are_evicted()
     {
         var state = new ChargeState(Payer.Key);
         var options = Options with { MaxUnsettledMicro = ulong.MaxValue };

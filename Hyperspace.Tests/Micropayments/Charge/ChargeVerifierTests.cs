@@ -24,7 +24,7 @@ public class ChargeVerifierTests
     public ChargeVerifierTests() => _desk = Desk(new ChallengeKey(new byte[32]));
 
     [Fact]
-    public void Ten_thousand_challenges_at_once_are_all_distinct()
+    public void Ten_thousand_concurrent_challenges_are_all_distinct()
     {
         var ids = new ConcurrentBag<string>();
         Parallel.For(0, 10_000, _ => ids.Add(MppChallenge.ReadAll(_desk.Ask(Route, "").Mpp).Single().Id));
@@ -32,7 +32,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void Both_wires_are_verified_to_the_same_authorization_form()
+    public void Mpp_and_x402_credentials_verify_to_the_same_authorization_type()
     {
         var challenge = _desk.Ask(Route, "");
         var (mpp, mppProblem) = _desk.VerifyMpp(_payer.Mpp(challenge.Mpp[0]), Route);
@@ -63,18 +63,18 @@ public class ChargeVerifierTests
     [InlineData("1000.0")]
     [InlineData("-1000")]
     [InlineData("340282366920938463463374607431768211456")]
-    public void Malformed_amounts_are_malformed_credentials(string value) =>
+    public void Credential_with_a_malformed_amount_is_refused_as_malformed(string value) =>
         Refused("malformed-credential", _payer.Mpp(_desk.Ask(Route, "").Mpp[0], alter: payload => payload["value"] = value));
 
     [Fact]
-    public void An_authorization_over_less_or_more_is_insufficient()
+    public void Authorization_for_a_different_amount_is_refused_as_insufficient()
     {
         Refused("payment-insufficient", _payer.Mpp(_desk.Ask(Route, "").Mpp[0], a => a with { Value = 999 }));
         Refused("payment-insufficient", _payer.Mpp(_desk.Ask(Route, "").Mpp[0], a => a with { Value = 1001 }));
     }
 
     [Fact]
-    public void A_substituted_payee_nonce_chain_or_token_is_refused()
+    public void Substituted_payee_nonce_chain_or_token_is_refused()
     {
         Refused("verification-failed", _payer.Mpp(_desk.Ask(Route, "").Mpp[0], a => a with { To = new byte[20] }));
         Refused("verification-failed", _payer.Mpp(_desk.Ask(Route, "").Mpp[0], a => a with { Nonce = new byte[32] }));
@@ -96,7 +96,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void A_signature_is_strict()
+    public void Signature_with_an_invalid_recovery_id_or_length_is_refused()
     {
         var challenge = _desk.Ask(Route, "").Mpp[0];
         Refused("verification-failed", Altered(challenge, s => [.. s[..64], (byte)(s[64] - 27)]));
@@ -112,7 +112,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void A_credential_is_bound_to_its_route_body_and_price()
+    public void Credential_is_bound_to_its_route_body_and_price()
     {
         var mpp = _payer.Mpp(_desk.Ask(Route, "").Mpp[0]);
         var x402 = _payer.X402(_desk.Ask(Route, "").X402, _time.GetUtcNow());
@@ -128,7 +128,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void A_challenge_of_another_peer_or_changed_is_refused()
+    public void Modified_challenge_or_challenge_from_another_peer_is_refused()
     {
         var other = Desk(new ChallengeKey(Enumerable.Repeat((byte)1, 32).ToArray()));
         Refused("invalid-challenge", _payer.Mpp(other.Ask(Route, "").Mpp[0]));
@@ -165,7 +165,7 @@ public class ChargeVerifierTests
     [InlineData(45, true)]
     [InlineData(299, true)]
     [InlineData(301, false)]
-    public void Clocks_may_be_minutes_apart(int ahead, bool accepted)
+    public void Clock_skew_of_up_to_five_minutes_is_tolerated(int ahead, bool accepted)
     {
         var (now, challenge) = (_time.GetUtcNow(), _desk.Ask(Route, ""));
         var start = (ulong)now.ToUnixTimeSeconds() + (ulong)ahead;
@@ -178,7 +178,7 @@ public class ChargeVerifierTests
     [InlineData(3600)]
     [InlineData(31_536_000)]
     [InlineData(long.MaxValue - 2_000_000_000)]
-    public void No_authorization_is_good_for_too_long(long more)
+    public void Authorization_with_a_long_validity_is_accepted(long more)
     {
         var challenge = _desk.Ask(Route, "");
         Assert.Null(
@@ -188,7 +188,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void An_authorization_that_ends_before_it_could_be_settled_is_refused()
+    public void Authorization_that_expires_before_it_can_be_settled_is_refused()
     {
         var now = (ulong)_time.GetUtcNow().ToUnixTimeSeconds();
         var challenge = _desk.Ask(Route, "");
@@ -201,7 +201,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void A_challenge_is_answered_before_it_expires()
+    public void Credential_for_an_expired_challenge_is_refused()
     {
         var credential = _payer.Mpp(_desk.Ask(Route, "").Mpp[0], a => a with { ValidBefore = a.ValidBefore + 3600 });
         _time.Advance(_options.ChallengeLifetime);
@@ -211,7 +211,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void A_challenge_is_answered_by_the_nonce_of_the_draft_and_by_that_of_mppx()
+    public void Both_the_draft_nonce_and_the_mppx_nonce_are_accepted()
     {
         var challenge = _desk.Ask(Route, "").Mpp[0];
         Assert.NotNull(_desk.VerifyMpp(_payer.Mpp(challenge), Route).Charge);
@@ -221,7 +221,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void An_x402_payment_need_not_name_its_resource()
+    public void X402_payment_may_omit_its_resource()
     {
         var challenge = _desk.Ask(Route, "").X402;
         Assert.NotNull(_desk.VerifyX402(_payer.X402(challenge, _time.GetUtcNow(), alter: p => p with { Url = null }), Route).Charge);
@@ -229,7 +229,7 @@ public class ChargeVerifierTests
     }
 
     [Fact]
-    public void A_peer_keeps_its_challenge_key_private()
+    public void Challenge_key_is_persisted_with_owner_only_permissions()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-test-").FullName;
         try

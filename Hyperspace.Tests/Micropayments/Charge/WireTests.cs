@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Micropayments.Charge;
 public class WireTests
 {
     [Property]
-    public void A_challenge_comes_back_as_it_was(FsCheck.NonEmptyString realm, FsCheck.NonEmptyString description)
+    public void Challenge_round_trips_through_its_header_and_json(FsCheck.NonEmptyString realm, FsCheck.NonEmptyString description)
     {
         var challenge = new MppChallenge("id", Printable(realm.Get), "evm", "charge", "e30")
         {
@@ -24,7 +24,7 @@ public class WireTests
     }
 
     [Fact]
-    public void Challenges_of_several_schemes_share_a_header()
+    public void Challenges_are_read_from_a_header_with_several_schemes()
     {
         var one = new MppChallenge("a", "r", "evm", "charge", "e30");
         var two = one with { Id = "b", Description = "Payment id=\"x\", commas, \"quotes\" – and dashes" };
@@ -37,7 +37,7 @@ public class WireTests
     [InlineData("Payment id=\"a")]
     [InlineData("Payment id=\"a\", id=\"b\", realm=\"\", method=\"\", intent=\"\", request=\"\"")]
     [InlineData("Payment ,=")]
-    public void A_challenge_that_cannot_be_read_is_a_format_error(string header) => Assert.Throws<FormatException>(() => MppChallenge.ReadAll([header]));
+    public void Malformed_challenge_throws_a_format_exception(string header) => Assert.Throws<FormatException>(() => MppChallenge.ReadAll([header]));
 
     [Theory]
     [InlineData("{\"b\":1,\"a\":[true,null,\"é\\u0001\\n\\\"\"]}", "{\"a\":[true,null,\"é\\u0001\\n\\\"\"],\"b\":1}")]
@@ -45,13 +45,13 @@ public class WireTests
         "{\"methodDetails\":{\"decimals\":6,\"chainId\":808080},\"amount\":\"1\"}",
         "{\"amount\":\"1\",\"methodDetails\":{\"chainId\":808080,\"decimals\":6}}"
     )]
-    public void Canonical_json_is_that_of_rfc_8785(string text, string canonical) => Assert.Equal(canonical, CanonicalJson.Write(JsonNode.Parse(text)));
+    public void Canonical_json_follows_rfc_8785(string text, string canonical) => Assert.Equal(canonical, CanonicalJson.Write(JsonNode.Parse(text)));
 
     [Theory]
     [InlineData("1.5")]
     [InlineData("9007199254740992")]
     [InlineData("1e3")]
-    public void Numbers_without_one_exact_text_have_no_canonical_form(string number) =>
+    public void Number_that_is_not_a_plain_safe_integer_has_no_canonical_form(string number) =>
         Assert.Throws<FormatException>(() => CanonicalJson.Write(JsonNode.Parse(number)));
 
     [Theory]
@@ -69,10 +69,10 @@ public class WireTests
     [InlineData(null, false)]
     [InlineData("0x10", false)]
     [InlineData("١", false)]
-    public void Token_units_are_plain_digits(string? text, bool expected) => Assert.Equal(expected, EvmText.TryUnits(text, out _));
+    public void Token_units_must_be_plain_digits(string? text, bool expected) => Assert.Equal(expected, EvmText.TryUnits(text, out _));
 
     [Fact]
-    public void A_credential_comes_back_and_damaged_ones_are_none()
+    public void Credential_round_trips_and_a_malformed_credential_reads_as_null()
     {
         var credential = new MppCredential(
             new MppChallenge("id", "realm", "evm", "charge", "e30"),
@@ -91,7 +91,7 @@ public class WireTests
     }
 
     [Property]
-    public void No_header_makes_a_reader_fail(string text)
+    public void Arbitrary_header_reads_as_null_without_throwing(string text)
     {
         Assert.Null(MppCredential.Read("Payment " + text));
         Assert.Null(X402Payment.Read(text ?? ""));
@@ -99,7 +99,7 @@ public class WireTests
     }
 
     [Fact]
-    public void Of_x402_only_version_2_and_exact_by_eip3009_are_known()
+    public void Only_x402_version_2_with_exact_eip3009_transfers_is_supported()
     {
         var requirements = new X402Requirements(808080, 1000, new byte[20], new byte[20], 60, "Test USD", "2");
         Assert.Equal(requirements, X402Requirements.Read(requirements.ToJson()));

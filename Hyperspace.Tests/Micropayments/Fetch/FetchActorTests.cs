@@ -50,7 +50,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_free_costs_nothing_and_is_traced()
+    public async Task Free_request_costs_nothing_and_is_traced()
     {
         _server.Answer = _ => PayServer.Ok("hello", "X-Thing: 7");
         var response = await FetchedAsync("a");
@@ -64,7 +64,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_mpp_charge_is_paid_by_the_authorization_that_it_asks_for()
+    public async Task Mpp_charge_is_paid_with_the_requested_authorization()
     {
         var response = await FetchedAsync("a");
         Assert.Equal(
@@ -86,7 +86,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_x402_offer_is_paid_when_there_is_no_other()
+    public async Task X402_offer_is_paid_when_it_is_the_only_offer()
     {
         _server.Answer = request => request.Pays ? PayServer.Ok("paid") : PayServer.Response("402 Payment Required", "{}", PayServer.X402Header(TokenText));
         var response = await FetchedAsync("a");
@@ -99,7 +99,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Mpp_is_preferred_where_both_are_offered()
+    public async Task Mpp_is_preferred_when_both_protocols_are_offered()
     {
         _server.Answer = request =>
             request.Pays
@@ -114,7 +114,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_cut_connection_the_same_payment_is_sent_again_and_no_other_is_signed()
+    public async Task Retry_after_a_dropped_connection_resends_the_same_payment()
     {
         _server.Answer = request => request.Pays ? null : Challenge();
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
@@ -130,7 +130,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_error_is_no_answer_about_money_and_neither_is_a_no_to_what_was_sent_before()
+    public async Task Payment_stays_pending_after_a_server_error_or_a_rejected_resend()
     {
         _server.Answer = request => request.Pays ? PayServer.Response("500 Oops", "") : Challenge();
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
@@ -147,7 +147,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refused_payment_stays_set_aside_until_it_can_no_longer_be_handed_in()
+    public async Task Refused_payment_stays_reserved_until_its_authorization_expires()
     {
         _server.Answer = _ => Challenge();
         var refused = await FetchedAsync("a");
@@ -169,7 +169,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_unclear_payment_is_free_again_only_when_it_has_ended_and_the_chain_says_unused()
+    public async Task Uncertain_payment_is_released_only_when_expired_and_unused_on_chain()
     {
         _server.Answer = request => request.Pays ? null : Challenge();
         await RefusedAsync("a");
@@ -189,7 +189,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_restart_between_journal_and_answer_sends_the_same_payment_again()
+    public async Task Restart_between_the_journal_write_and_the_response_resends_the_same_payment()
     {
         _server.Answer = request => request.Pays ? null : Challenge();
         await RefusedAsync("a");
@@ -209,7 +209,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_a_crash_left_set_aside_without_a_journalled_payment_is_released()
+    public async Task Reservation_without_a_journaled_payment_is_released_after_a_crash()
     {
         await Sessions.Ask<Reserved>(
             new SessionCommands.Reserve(new SessionId(Session), "fetch-lost", Amount.MicroUsdc(700), "fetch:x", FetchCommands.ChannelPrefix + "lost"),
@@ -221,7 +221,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_paid_when_a_crash_came_is_committed_after_the_restart()
+    public async Task Payment_completed_before_a_crash_is_committed_after_the_restart()
     {
         await Sessions.Ask<Reserved>(
             new SessionCommands.Reserve(new SessionId(Session), "fetch-paid", Amount.MicroUsdc(700), "fetch:x", FetchCommands.ChannelPrefix + "k"),
@@ -254,7 +254,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Callers_of_one_key_share_one_payment()
+    public async Task Concurrent_calls_with_the_same_key_share_one_payment()
     {
         var calls = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => FetchedAsync("a")));
         Assert.All(calls, c => Assert.Equal("paid", c.Body));
@@ -264,7 +264,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_challenge_that_another_call_answered_is_not_answered_again()
+    public async Task Challenge_paid_by_another_call_is_not_paid_again()
     {
         var asked = 0;
         _server.Answer = request =>
@@ -279,7 +279,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_redirect_is_told_and_not_followed()
+    public async Task Redirect_is_returned_and_not_followed()
     {
         await using var elsewhere = new PayServer();
         _server.Answer = request => request.Pays ? PayServer.Response("307 Temporary Redirect", "", "Location: " + elsewhere.Url) : Challenge();
@@ -290,7 +290,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_the_budget_or_the_guard_does_not_allow_is_not_signed()
+    public async Task Payment_over_the_budget_or_the_maximum_price_is_not_signed()
     {
         _server.Answer = request => request.Pays ? PayServer.Ok("paid") : Challenge("20000");
         Assert.Equal(ErrorCodes.BudgetExceeded, ((Refusal)await FetchAsync("a", maxPrice: 20_000)).Code);
@@ -301,7 +301,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_served_answer_whose_settlement_failed_stays_set_aside()
+    public async Task Served_response_with_a_failed_settlement_stays_reserved()
     {
         var failed = "PAYMENT-RESPONSE: " + Convert.ToBase64String("""{"success":false,"errorReason":"x"}"""u8);
         _server.Answer = request => request.Pays ? PayServer.Ok("served", failed) : Challenge();
@@ -310,7 +310,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Addresses_that_are_neither_public_nor_this_machines_by_name_are_not_called()
+    public async Task Url_with_a_private_address_an_unsupported_scheme_or_credentials_is_refused()
     {
         Assert.Equal(ErrorCodes.PeerUnreachable, ((Refusal)await FetchAsync("a", url: "http://10.0.0.1/")).Code);
         Assert.Equal(ErrorCodes.InvalidParams, ((Refusal)await FetchAsync("a", url: "ftp://127.0.0.1/")).Code);
@@ -318,7 +318,7 @@ public sealed class FetchActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_body_is_sent_with_the_payment_too()
+    public async Task Request_body_is_resent_with_the_payment()
     {
         var response = (FetchResponse)await FetchAsync("a", method: "POST", body: "{\"q\":1}");
         Assert.Equal(FetchPayment.Paid, response.Payment);

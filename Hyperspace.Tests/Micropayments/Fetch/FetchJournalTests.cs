@@ -28,7 +28,7 @@ public class FetchJournalTests
 
     [Theory]
     [MemberData(nameof(Manifests))]
-    public void What_was_written_stays_readable(string manifest)
+    public void Record_round_trips_through_its_frozen_bytes(string manifest)
     {
         var (record, hex) = Frozen[manifest];
         Assert.Equal(manifest, FetchJournal.Format.ManifestOf(record));

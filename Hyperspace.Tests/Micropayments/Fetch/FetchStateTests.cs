@@ -14,7 +14,7 @@ public class FetchStateTests
     /// signed twice, final outcomes never change, and the counts match the list.
     /// </summary>
     [Property(MaxTest = 500)]
-    public void No_second_authorization_is_signed_while_one_is_unclear(byte[] moves)
+    public void No_second_authorization_is_signed_while_one_is_uncertain(byte[] moves)
     {
         var (state, now) = (new FetchState(), Start);
         var outcomes = new Dictionary<string, FetchOutcome>(StringComparer.Ordinal);
@@ -65,7 +65,7 @@ public class FetchStateTests
     }
 
     [Fact]
-    public void A_key_that_was_used_for_another_request_is_a_conflict()
+    public void Key_reused_for_a_different_request_is_a_conflict()
     {
         var state = new FetchState().Apply(Signed("k", 1, 1, Start));
         Assert.Equal(ErrorCodes.Conflict, Assert.IsType<FetchDecision.Refuse>(state.Decide("k", "other", Start)).Refusal.Code);
@@ -73,7 +73,7 @@ public class FetchStateTests
     }
 
     [Fact]
-    public void Without_its_token_a_payment_is_not_sent_and_gets_one_only_once()
+    public void Stripe_payment_is_not_sent_without_a_token_and_is_minted_only_once()
     {
         var state = new FetchState().Apply(Signed("k", 1, 1, Start) with { Wire = "stripe", Credential = "" });
         Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<FetchDecision.Refuse>(state.Decide("k", "f", Start)).Refusal.Code);
@@ -86,7 +86,7 @@ public class FetchStateTests
     }
 
     [Fact]
-    public void What_is_known_is_forgotten_after_a_day_and_what_is_open_never()
+    public void Resolved_calls_are_evicted_after_a_day_and_open_calls_are_retained()
     {
         var state = new FetchState();
         for (var i = 0; i < 256; i++)

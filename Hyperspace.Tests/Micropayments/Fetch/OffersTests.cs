@@ -23,7 +23,7 @@ public class OffersTests
     };
 
     [Fact]
-    public void A_sound_offer_is_taken()
+    public void Valid_offer_is_accepted()
     {
         var (offer, chain, refusal) = Choose([Mpp()]);
         Assert.Null(refusal);
@@ -54,7 +54,7 @@ public class OffersTests
     [InlineData("expires", "2026-03-01T12:00:00Z")]
     [InlineData("expires", "2026-03-01T13:00:01Z")]
     [InlineData("expires", "2027-03-01T12:00:00Z")]
-    public void An_unsound_offer_is_not(string what, string value)
+    public void Offer_with_an_invalid_field_is_rejected(string what, string value)
     {
         var amount = what == "amount" ? value : "1000";
         var chain = what == "chain" ? ulong.Parse(value, CultureInfo.InvariantCulture) : 808080;
@@ -67,7 +67,7 @@ public class OffersTests
     }
 
     [Fact]
-    public void A_token_under_another_name_is_not_signed_for()
+    public void Offer_with_a_wrong_token_name_timeout_or_currency_is_rejected()
     {
         MustRefuse([], Line(PayServer.X402Header(TokenText, name: "USD Coin")));
         MustRefuse([], Line(PayServer.X402Header(TokenText, maxTimeoutSeconds: 0)));
@@ -78,7 +78,7 @@ public class OffersTests
     [InlineData(60, 60)]
     [InlineData(86_400, 3600)]
     [InlineData(int.MaxValue, 3600)]
-    public void An_authorization_ends_after_the_shorter_of_both_times(int theirs, int signed) =>
+    public void Authorization_expires_at_the_shorter_of_the_server_timeout_and_the_local_maximum(int theirs, int signed) =>
         Assert.Equal(
             (ulong)Now.AddSeconds(signed).ToUnixTimeSeconds(),
             Choose([], Line(PayServer.X402Header(TokenText, maxTimeoutSeconds: theirs))).Offer!.ValidBefore
@@ -96,10 +96,10 @@ public class OffersTests
     [InlineData("Payment")]
     [InlineData("Bearer realm=\"x\"")]
     [InlineData("\u0001")]
-    public void What_is_no_challenge_of_ours_is_refused(string header) => MustRefuse([header]);
+    public void Unsupported_or_malformed_challenge_is_rejected(string header) => MustRefuse([header]);
 
     [Fact]
-    public void A_server_that_takes_only_cards_is_not_paid_without_one_and_the_refusal_says_what_to_set()
+    public void Card_only_offer_without_a_configured_card_is_refused_with_the_required_settings()
     {
         var (_, _, refusal) = Choose([Card()]);
         Assert.Equal(ErrorCodes.PaymentRequired, refusal!.Code);
@@ -113,7 +113,7 @@ public class OffersTests
     }
 
     [Fact]
-    public void A_card_pays_what_no_token_does()
+    public void Card_is_used_only_when_no_token_offer_applies()
     {
         var offer = Assert.IsType<StripeOffer>(Choose([Card()], hasStripe: true).Offer);
         Assert.Equal((50UL, 500_000UL, "profile_1"), (offer.Cents, offer.Micro, offer.Seller));
@@ -131,14 +131,14 @@ public class OffersTests
     [InlineData("9007199254740991", "usd", "card", "cents exceeds the maximum amount")]
     [InlineData("50", "eur", "card", "'EUR'")]
     [InlineData("50", "usd", "us_bank_account", "not by card")]
-    public void A_card_is_charged_in_dollars_up_to_the_price(string amount, string currency, string type, string why)
+    public void Card_offer_with_an_invalid_amount_currency_or_payment_type_is_refused(string amount, string currency, string type, string why)
     {
         var card = Line(PayServer.StripeHeader("id", Now.AddMinutes(5), amount, currency, type));
         Assert.Contains(why, Choose([card], hasStripe: true).Refusal!.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_challenge_that_is_bound_to_another_body_is_refused_and_so_are_odd_headers()
+    public void Challenge_with_a_different_body_digest_or_a_conflicting_header_is_refused()
     {
         MustRefuse([Mpp(", digest=\"sha-256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=\"")], body: "x");
         Assert.Null(Choose([Mpp(", digest=\"sha-256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=\"")]).Refusal);
@@ -154,7 +154,7 @@ public class OffersTests
     [InlineData("Payment id=\"a\\\"b\\\\c\\u2013\"", "a\"b\\c–")]
     [InlineData("Basic", "")]
     [InlineData("", "")]
-    public void Challenges_are_found_among_other_schemes(string header, string ids) =>
+    public void Challenges_are_parsed_among_other_authentication_schemes(string header, string ids) =>
         Assert.Equal(ids, string.Join(' ', MppChallenges.Parse([header]).Select(c => c["id"])));
 
     [Theory]
@@ -163,7 +163,7 @@ public class OffersTests
     [InlineData("Content-Length")]
     [InlineData("a b")]
     [InlineData("")]
-    public void Headers_of_payments_and_connections_are_not_the_callers(string name) =>
+    public void Caller_cannot_set_payment_connection_or_malformed_headers(string name) =>
         Assert.NotNull(RequestHeaders.WhyNot(new Dictionary<string, string> { [name] = "x" }));
 
     private static void MustRefuse(string[] challenges, string? x402 = null, Amount? maxPrice = null, string body = "", bool withAuthorization = false)

@@ -49,7 +49,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_charge_is_paid_by_a_token_over_exactly_that()
+    public async Task Charge_is_paid_with_a_token_for_the_exact_amount()
     {
         var paid = Assert.IsType<FetchResponse>(await FetchAsync("a"));
         Assert.Equal(
@@ -77,7 +77,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_costs_more_than_allowed_has_no_token_made()
+    public async Task No_token_is_created_for_a_price_above_the_maximum()
     {
         var dear = Assert.IsType<Refusal>(await FetchAsync("a", maxPrice: 499_999));
         Assert.Equal(ErrorCodes.PaymentRequired, dear.Code);
@@ -85,7 +85,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_token_that_is_not_made_costs_nothing_and_the_error_has_no_key()
+    public async Task Failed_token_creation_costs_nothing_and_the_error_redacts_the_api_key()
     {
         _stripe.Answer = _ => PayServer.Response("401 Unauthorized", $$$"""{"error":{"message":"Invalid API Key provided: {{{Key}}}"}}""");
         var refused = Assert.IsType<Refusal>(await FetchAsync("a"));
@@ -98,7 +98,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_lost_answer_and_a_restart_the_same_token_is_sent_again()
+    public async Task Same_token_is_resent_after_a_lost_response_and_a_restart()
     {
         _shop.Answer = request => request.Pays ? null : Challenge();
         Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(await FetchAsync("a")).Code);
@@ -113,7 +113,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refused_token_is_revoked_and_its_amount_free_at_once()
+    public async Task Refused_token_is_revoked_and_its_amount_is_released_immediately()
     {
         _shop.Answer = _ => Challenge();
         Assert.Equal((402, FetchPayment.Refused), Assert.IsType<FetchResponse>(await FetchAsync("a")) is var no ? (no.Status, no.Payment) : default);
@@ -126,7 +126,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     [InlineData("resolved", 500_000)]
     [InlineData("expired", 0)]
     [InlineData("", 0)]
-    public async Task What_nobody_answered_is_what_Stripe_says_once_the_token_has_ended(string reason, ulong spent)
+    public async Task Payment_without_a_response_is_resolved_by_Stripe_after_the_token_expires(string reason, ulong spent)
     {
         _shop.Answer = request => request.Pays ? null : Challenge();
         await FetchAsync("a");
@@ -141,7 +141,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     [Theory]
     [InlineData("spt_1", "spt_2")]
     [InlineData("spt_2", "spt_1")]
-    public async Task A_token_that_Stripe_does_not_know_keeps_nobody_from_asking_about_the_others(string unknown, string ended)
+    public async Task Token_unknown_to_Stripe_does_not_block_checking_other_tokens(string unknown, string ended)
     {
         _shop.Answer = request => request.Pays ? null : Challenge();
         await FetchAsync("a");
@@ -153,7 +153,7 @@ public sealed class StripePaymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_a_crash_left_without_a_token_is_given_up_and_Stripe_not_asked()
+    public async Task Payment_left_without_a_token_by_a_crash_is_canceled_without_calling_Stripe()
     {
         var left = FetchStateTests.Signed("a", 1, 1, _time.GetUtcNow()) with { Wire = "stripe", ChainId = 0, Credential = "" };
         Assert.True(Assert.IsType<Authorization>(await Fetches.Ask<object>(new FetchRecord(left), EngineFixture.Timeout)).IsOpen);

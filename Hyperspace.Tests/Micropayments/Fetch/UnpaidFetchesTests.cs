@@ -13,7 +13,7 @@ public class UnpaidFetchesTests
     private readonly UnpaidFetches _unpaid = new();
 
     [Fact]
-    public void The_last_request_of_a_session_that_was_not_paid_is_remembered_until_it_is()
+    public void Last_unpaid_request_of_a_session_is_retained_until_it_is_paid()
     {
         _unpaid.Note(Fetch("s", "a"), true, TooDear);
         _unpaid.Note(Fetch("s", "b"), true, new Refusal(ErrorCodes.BudgetExceeded, ""));
@@ -30,14 +30,14 @@ public class UnpaidFetchesTests
     }
 
     [Fact]
-    public void A_request_that_no_server_asked_money_for_is_not_owed()
+    public void Request_that_required_no_payment_is_not_tracked()
     {
         _unpaid.Note(Fetch("s", "a"), false, new Refusal(ErrorCodes.PeerUnreachable, ""));
         Assert.Equal(ErrorCodes.NotFound, Assert.IsType<Refusal>(_unpaid.Find(new SessionId("s"), "k")).Code);
     }
 
     [Fact]
-    public void The_oldest_sessions_are_forgotten()
+    public void Oldest_session_is_evicted_at_capacity()
     {
         for (var i = 0; i <= FetchLimits.UnpaidSessions; i++)
         {
@@ -48,7 +48,7 @@ public class UnpaidFetchesTests
     }
 
     [Fact]
-    public void Who_asks_again_gets_the_same_one_also_when_it_is_paid()
+    public void Repeated_lookup_with_the_same_key_returns_the_same_request_after_it_is_paid()
     {
         _unpaid.Note(Fetch("s", "a"), true, TooDear);
         var first = _unpaid.Find(new SessionId("s"), "k");

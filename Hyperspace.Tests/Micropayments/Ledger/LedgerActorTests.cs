@@ -52,7 +52,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
     public async Task DisposeAsync() => await _engine.DisposeAsync();
 
     [Fact]
-    public async Task It_answers_from_what_was_journalled_a_moment_ago_and_after_a_restart()
+    public async Task Queries_include_the_latest_journaled_events_before_and_after_a_restart()
     {
         var peer = "peer:" + ChannelPair.Payer.PeerId;
         for (var i = 1; i <= 30; i++)
@@ -80,7 +80,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Snapshots_leave_the_journal_whole()
+    public async Task Snapshots_do_not_delete_journal_events()
     {
         for (var i = 1; i <= ChannelLimits.SnapshotEvery + 20; i++)
         {
@@ -100,7 +100,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Rounds_are_closed_by_hand_once_a_period_and_by_the_clock_and_published_on_both_topics()
+    public async Task Round_is_closed_once_per_period_manually_or_by_timer_and_published_on_both_topics()
     {
         Assert.Equal(ErrorCodes.Conflict, (await AskAsync<Refusal>(new LedgerCommands.CloseRound())).Code);
         await TakeAsync(1);
@@ -128,7 +128,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_many_who_close_a_round_at_once_one_does()
+    public async Task Only_one_of_several_concurrent_requests_closes_the_round()
     {
         await TakeAsync(1);
         var answers = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Ledger.Ask<object>(new LedgerCommands.CloseRound(), EngineFixture.Timeout)));
@@ -140,7 +140,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task A_round_that_the_mesh_did_not_take_is_published_after_a_restart()
+    public async Task Round_that_failed_to_publish_is_published_after_a_restart()
     {
         _meshWorks = false;
         await TakeAsync(1);
@@ -156,7 +156,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Wrong_questions_are_refused()
+    public async Task Invalid_queries_are_refused()
     {
         foreach (
             var wrong in new object[]

@@ -14,7 +14,7 @@ public class LedgerProjectionTests
     private const string Self = "self";
 
     [ThoroughProperty(25, EndSize = 80)]
-    public void However_it_is_cut_into_pages_and_wherever_it_is_cut_off_the_same_tables_come_out(Move[] moves, byte[] pages)
+    public void Projection_produces_the_same_tables_for_any_page_sizes_and_interruptions(Move[] moves, byte[] pages)
     {
         using var journal = new JournalFile();
         var peer = TwoPeers.After([.. moves, Move.Pay, Move.Arrive, Move.AnswerReaches]).A;
@@ -54,7 +54,7 @@ public class LedgerProjectionTests
     }
 
     [Fact]
-    public void Statements_page_with_a_running_balance_and_balances_by_prefix()
+    public void Statements_are_paged_with_a_running_balance_and_balances_are_filtered_by_prefix()
     {
         using var journal = new JournalFile();
         journal.Add(Payments(5));
@@ -83,7 +83,7 @@ public class LedgerProjectionTests
     }
 
     [Fact]
-    public void Income_is_summed_by_tool_buyer_and_day_less_what_was_given_back()
+    public void Income_is_summed_by_tool_buyer_and_day_net_of_refunds()
     {
         using var journal = new JournalFile();
         var id = "payee-channel-" + ChannelPair.ChannelId;
@@ -110,7 +110,7 @@ public class LedgerProjectionTests
     }
 
     [Fact]
-    public void Events_that_were_written_as_a_group_are_entries_of_their_own()
+    public void Batched_events_become_separate_entries()
     {
         using var journal = new JournalFile();
         var events = Payments(3).Select(e => e.Event).ToList();
@@ -127,7 +127,7 @@ public class LedgerProjectionTests
     }
 
     [Fact]
-    public void What_this_version_does_not_know_is_counted_and_a_missing_event_noted()
+    public void Unknown_events_are_counted_and_a_missing_event_is_reported()
     {
         using var journal = new JournalFile();
         journal.Add(Payments(2));
@@ -148,7 +148,7 @@ public class LedgerProjectionTests
     }
 
     [Fact]
-    public void A_ledger_that_is_damaged_outdated_or_of_another_journal_is_made_anew()
+    public void Ledger_is_rebuilt_when_corrupt_outdated_or_from_a_different_journal()
     {
         using var journal = new JournalFile();
         var path = Path.Combine(journal.Directory, LedgerFile.FileName);
@@ -176,7 +176,7 @@ public class LedgerProjectionTests
     }
 
     [Fact]
-    public void The_file_is_for_its_owner_only()
+    public void Ledger_file_has_owner_only_permissions()
     {
         using var journal = new JournalFile();
         using var ledger = OpenLedger.Open(journal.Options, Self, out _);
@@ -190,7 +190,7 @@ public class LedgerProjectionTests
     }
 
     [Fact]
-    public void An_audit_finds_what_was_changed_behind_the_ledgers_back()
+    public void Audit_detects_tampering_with_the_ledger()
     {
         using var journal = new JournalFile();
         journal.Add(Payments(4));
@@ -243,7 +243,7 @@ public class LedgerProjectionTests
     }
 
     [Property(MaxTest = 15, EndSize = 80)]
-    public void An_audit_of_whatever_has_happened_finds_nothing(Move[] moves)
+    public void Audit_finds_no_differences_after_any_history(Move[] moves)
     {
         var peer = TwoPeers.After(moves).A;
         using var journal = new JournalFile();

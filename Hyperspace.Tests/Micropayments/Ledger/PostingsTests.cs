@@ -21,7 +21,7 @@ namespace Hyperspace.Tests.Micropayments.Ledger;
 public class PostingsTests
 {
     [Property(MaxTest = 200, EndSize = 100)]
-    public void Books_balance_after_every_event_and_say_what_the_channels_say(Move[] moves)
+    public void Books_balance_after_every_event_and_match_the_channel_states(Move[] moves)
     {
         var world = TwoPeers.After(moves);
         foreach (var peer in (TwoPeers.Peer[])[world.A, world.B])
@@ -54,7 +54,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void What_a_payee_holds_beyond_its_word_is_owed_and_lies_in_the_channel()
+    public void Amount_that_a_payee_holds_beyond_its_report_is_owed_and_posted_to_the_channel()
     {
         var peer = new TwoPeers.Peer(ChannelPair.Payer);
         void Happened(object e) => peer.Journal.Add(("payer-channel-" + ChannelPair.Key, e));
@@ -71,7 +71,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void Money_that_came_another_way_is_a_debt_less()
+    public void External_payment_reduces_the_debt()
     {
         var books = new Books();
         books.Post("channel-list", new ChannelListEvents.CreditLimited("p", Currency.Usdc, 5));
@@ -81,7 +81,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void A_voucher_over_more_than_was_spent_is_no_debt()
+    public void Unspent_voucher_balance_is_not_a_debt()
     {
         var peer = Payee(
             new PayeeChannelEvents.VoucherTaken("", 0, 500, ByteString.Empty),
@@ -97,7 +97,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void What_an_escrow_pays_out_settles_the_debt_and_what_it_does_not_is_lost()
+    public void Escrow_payout_settles_the_debt_and_any_shortfall_is_written_off()
     {
         var wallet = Account.Wallet(ChannelPair.Terms.ChainId, ChannelPair.Terms.Token.Span);
         var peer = Payee(
@@ -128,7 +128,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void A_funded_deposit_goes_into_the_escrow_and_from_there_to_the_payee_and_back()
+    public void Funded_deposit_moves_to_the_escrow_and_is_split_between_payee_and_payer_on_close()
     {
         var (terms, payee) = (ChannelPair.Terms, ChannelPair.Payee.PeerId.ToString());
         var (wallet, escrow) = (Account.Wallet(terms.ChainId, terms.Token.Span), Account.Escrow(terms.ChainId, terms.Escrow.Span));
@@ -153,7 +153,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void A_transaction_costs_its_fee_also_when_it_was_reverted_and_none_when_it_was_refused()
+    public void Reverted_transaction_costs_its_fee_and_a_rejected_transaction_costs_nothing()
     {
         var books = new Books();
         var (at, hash) = (DateTimeOffset.UnixEpoch, new byte[32]);
@@ -172,7 +172,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void An_authorization_is_owed_until_it_is_on_chain_and_stays_owed_when_it_cannot_be()
+    public void Authorization_is_owed_until_settled_and_stays_owed_if_settlement_fails()
     {
         var (books, token) = (new Books(), Enumerable.Repeat((byte)3, 20).ToArray());
         ChargeAuthorization Signed(string nonce, ulong micro) =>
@@ -191,7 +191,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void An_authorization_of_a_fetch_is_the_sessions_until_it_ends_unused()
+    public void Fetch_authorization_is_charged_to_the_session_unless_it_expires_unused()
     {
         var (books, token, payee) = (new Books(), new byte[20], Enumerable.Repeat((byte)7, 20).ToArray());
         void Happened(object e) => books.Post("fetches", e);
@@ -233,7 +233,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void What_a_seller_took_by_Stripe_is_the_sessions_and_gone_from_the_card()
+    public void Stripe_payment_is_charged_to_the_session_and_deducted_from_the_card()
     {
         var books = new Books();
         var signed = FetchStateTests.Signed("k", 1, 1, DateTimeOffset.UnixEpoch) with
@@ -252,7 +252,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void Every_format_of_the_payments_journal_is_read()
+    public void Projection_supports_every_payments_journal_format()
     {
         var formats = typeof(LedgerProjection)
             .Assembly.GetTypes()
@@ -272,7 +272,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void A_stream_is_owed_as_far_as_was_promised_until_its_cost_is_known()
+    public void Stream_is_owed_at_its_signed_amount_until_its_cost_is_known()
     {
         var peer = new TwoPeers.Peer(ChannelPair.Payer);
         void Happened(object e) => peer.Journal.Add(("payer-channel-" + ChannelPair.Key, e));
@@ -303,7 +303,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void A_book_is_written_as_earlier_builds_wrote_it_with_ids_as_strings()
+    public void Book_json_keeps_the_legacy_format_with_ids_as_strings()
     {
         const string Earlier =
             """{"$type":"payer","ChannelId":"0x01","Payee":"p","Currency":"USDC","ChainId":5,"Token":"aa","Escrow":"bb","Funded":true,"IsOpen":true,"""
@@ -313,7 +313,7 @@ public class PostingsTests
     }
 
     [Fact]
-    public void An_event_that_does_not_follow_has_no_posting()
+    public void Out_of_sequence_event_has_no_posting()
     {
         Assert.Null(Postings.Of("payee-channel-0x01", null, new PayeeChannelEvents.Delivered("r")));
         Assert.Null(Postings.Of("payer-channel-k", null, new PayerChannelEvents.Confirmed()));
@@ -330,13 +330,13 @@ public class PostingsTests
     [Theory]
     [InlineData(1, -2)]
     [InlineData(1, 0)]
-    public void An_entry_that_does_not_balance_cannot_be(int debit, int credit) =>
+    public void Unbalanced_entry_throws(int debit, int credit) =>
         Assert.Throws<InvalidOperationException>(() =>
             Entry.Of("", new(LineKind.Earned, Account.Income, Currency.Usdc, debit), new EntryLine(LineKind.Earned, Account.Expense, Currency.Usdc, credit))
         );
 
     [Fact]
-    public void Two_currencies_do_not_balance_each_other()
+    public void Lines_in_different_currencies_do_not_balance_each_other()
     {
         Assert.Throws<InvalidOperationException>(() =>
             Entry.Of("", new(LineKind.Fee, Account.Gas(1), Entry.Wei, 5), new EntryLine(LineKind.Fee, Account.Wallet(1), Currency.Usdc, -5))
@@ -350,7 +350,7 @@ public class PostingsTests
     [InlineData(400, 1_000, 400, 600)]
     [InlineData(-400, 1_000, 0, 1_400)]
     [InlineData(1_200, 1_000, 1_200, 0)]
-    public void Credit_is_what_is_owed_net(long position, ulong limit, long used, long left)
+    public void Used_credit_is_the_net_debt(long position, ulong limit, long used, long left)
     {
         var credit = new NetCredit(limit, position);
         Assert.Equal((used, left), ((long)credit.UsedMicro, (long)credit.LeftMicro));

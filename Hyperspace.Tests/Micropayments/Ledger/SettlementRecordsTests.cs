@@ -21,7 +21,7 @@ public class SettlementRecordsTests
     private static readonly string B = ChannelPair.Payee.PeerId.ToString();
 
     [Fact]
-    public void A_round_goes_out_in_parts_without_those_who_are_known_by_address_only()
+    public void Round_is_published_in_parts_without_address_only_counterparties()
     {
         var lines = Enumerable
             .Range(0, SettlementRecords.MaxLines + 3)
@@ -48,7 +48,7 @@ public class SettlementRecordsTests
     }
 
     [Fact]
-    public void The_largest_part_fits() =>
+    public void Largest_part_fits_the_size_limit() =>
         Assert.All(
             SettlementRecords.Seal(
                 ChannelPair.Payer,
@@ -67,11 +67,11 @@ public class SettlementRecordsTests
     [InlineData("hyperspace/settlements/20260102T030000Z", Validation.Accept)]
     [InlineData("hyperspace/settlements/20260102T031000Z", Validation.Reject)]
     [InlineData("hyperspace/settlementsX", Validation.Reject)]
-    public void It_is_let_through_on_its_own_topic_and_the_parent(string topic, Validation expected) =>
+    public void Settlement_is_accepted_only_on_its_round_topic_and_the_parent_topic(string topic, Validation expected) =>
         Assert.Equal(expected, Validate(topic, Sealed(_ => { })));
 
     [Fact]
-    public void What_breaks_a_limit_is_rejected()
+    public void Invalid_settlement_is_rejected()
     {
         void Rejected(Action<Settlement> change) => Assert.Equal(Validation.Reject, Validate(Topics.Settlements, Sealed(change)));
         Assert.Equal(Validation.Accept, Validate(Topics.Settlements, Sealed(_ => { })));
@@ -96,7 +96,7 @@ public class SettlementRecordsTests
     }
 
     [Fact]
-    public void What_is_heard_is_bounded_and_strangers_push_nobody_out()
+    public void Received_settlements_are_bounded_and_strangers_cannot_evict_known_peers()
     {
         using var journal = new JournalFile();
         journal.Add(LedgerProjectionTests.Payments(1));
@@ -125,7 +125,7 @@ public class SettlementRecordsTests
     }
 
     [Fact]
-    public void Pairs_agree_when_one_is_the_negative_of_the_other()
+    public void Settlements_agree_when_one_is_the_negative_of_the_other()
     {
         SettlementView Says(string who, string about, long net, long position) =>
             new(who, "r", [new SettlementLineView(about, new LedgerAmount($"{net}", "USDC"), new LedgerAmount($"{position}", "USDC"))], true);
@@ -145,7 +145,7 @@ public class SettlementRecordsTests
     }
 
     [Property]
-    public void A_period_has_one_round_and_a_round_is_never_before_its_money(uint[] seconds)
+    public void Each_period_has_one_round_that_never_ends_before_its_payments(uint[] seconds)
     {
         var state = new RoundState();
         foreach (var second in seconds.Order())
@@ -166,7 +166,7 @@ public class SettlementRecordsTests
     }
 
     [Fact]
-    public void Its_journal_is_frozen()
+    public void Round_journal_records_round_trip_through_their_frozen_bytes()
     {
         var closed = new LedgerEvents.RoundClosed(600_000, 9, [new RoundLine("p", "USDC", -3, 300)]);
         foreach (

@@ -19,7 +19,7 @@ public class MeteringTests
     private static readonly PayeeChannelState Open = (ChannelPair.OpenPayee with { Checks = (_, _) => _ => true }) with { Terms = ChannelPair.Terms };
 
     [Fact]
-    public void A_stream_is_charged_for_what_its_total_has_grown()
+    public void Stream_is_charged_for_the_increase_in_its_total()
     {
         var state = Do(Do(Open, Take(300)), Meter("s", 0, 100));
         Assert.Equal(100UL, state.SpentMicro);
@@ -32,7 +32,7 @@ public class MeteringTests
     }
 
     [Fact]
-    public void A_stream_that_was_called_unpaid_or_is_not_known_any_more_is_not_metered()
+    public void Voided_or_evicted_stream_is_not_metered()
     {
         var state = Do(Do(Open, Take(300)), new PayeeChannelCommands.Resolve(ChannelPair.ChannelId, PayerId, "void"));
         Assert.Equal(ErrorCodes.Conflict, Assert.IsType<VoucherRefused>(state.Decide(Meter("void", 0, 1)).Reply).Code);
@@ -41,7 +41,7 @@ public class MeteringTests
     }
 
     [Fact]
-    public void A_stream_costs_no_more_than_its_payer_was_told_also_after_the_journal_was_read_again()
+    public void Stream_cost_is_final_once_reported_to_the_payer_even_after_recovery()
     {
         var ask = new PayeeChannelCommands.Resolve(ChannelPair.ChannelId, PayerId, "s");
         var state = Do(Do(Open, Take(300)), Meter("s", 0, 100));
@@ -61,11 +61,11 @@ public class MeteringTests
     }
 
     [Fact]
-    public void A_stream_that_nobody_asked_after_goes_on_after_the_journal_was_read_again() =>
+    public void Unresolved_stream_continues_after_recovery() =>
         Assert.Equal(150UL, Do(Reread(Do(Do(Open, Take(300)), Meter("s", 0, 100))), Meter("s", 100, 150)).SpentMicro);
 
     [Fact]
-    public void A_stream_goes_on_and_its_cost_is_known_however_many_calls_are_paid_meanwhile()
+    public void Active_stream_is_not_evicted_by_other_paid_calls()
     {
         var state = Open.Apply(new PayeeChannelEvents.VoucherTaken("", 0, 1_000_000, ByteString.Empty));
         for (var total = 1UL; total <= 4; total++)
@@ -93,14 +93,14 @@ public class MeteringTests
     [Theory]
     [InlineData(99)]
     [InlineData(101)]
-    public void A_call_that_was_paid_pays_for_no_stream_of_its_request_id(ulong total)
+    public void Request_id_of_a_paid_call_cannot_be_reused_for_a_stream(ulong total)
     {
         var called = Open.Apply(new PayeeChannelEvents.VoucherTaken("c", 100, 300, ByteString.Empty));
         Assert.Equal(ErrorCodes.Conflict, Assert.IsType<VoucherRefused>(called.Decide(Meter("c", 0, total)).Reply).Code);
     }
 
     [Fact]
-    public void Whoever_waits_for_a_balance_is_answered_when_it_is_there_or_the_channel_ends()
+    public void Balance_wait_completes_when_the_balance_is_reached_or_the_channel_closes()
     {
         var wait = new MeteringCommands.AwaitBalance(ChannelPair.ChannelId, PayerId, Amount.MicroUsdc(100), TimeSpan.FromSeconds(1));
         Assert.Null(Open.Decide(wait));
@@ -113,7 +113,7 @@ public class MeteringTests
     }
 
     [Property(MaxTest = 300)]
-    public Property Several_streams_never_spend_more_than_the_vouchers_and_spend_the_sum_of_their_totals() =>
+    public Property Concurrent_streams_spend_the_sum_of_their_totals_and_never_exceed_the_vouchers() =>
         Prop.ForAll(
             (from kind in Gen.Choose(0, 3) from amount in Gen.Choose(0, 120) select (Kind: kind, Amount: (ulong)amount))
                 .ListOf()

@@ -19,7 +19,7 @@ public sealed class TokenMeterTests : PatientTestKit
     public TokenMeterTests() => _channel = Sys.ActorOf(Props.Create(() => new Payee()));
 
     [Fact]
-    public async Task Paid_ahead_every_token_leaves_at_once_and_costs_its_price()
+    public async Task Prepaid_tokens_are_released_immediately_and_charged_at_their_price()
     {
         await TakeAsync(100);
         var events = await RunAsync(Tool(1), Tokens(100));
@@ -29,7 +29,7 @@ public sealed class TokenMeterTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Where_the_balance_ends_it_says_what_is_required_and_goes_on_when_the_voucher_comes()
+    public async Task Exhausted_balance_requests_a_voucher_and_the_stream_resumes_when_it_arrives()
     {
         await TakeAsync(30);
         var delivered = 0L;
@@ -57,7 +57,7 @@ public sealed class TokenMeterTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Prices_below_a_micro_unit_are_rounded_once_on_the_total()
+    public async Task Price_below_one_micro_unit_is_rounded_once_on_the_total()
     {
         await TakeAsync(3);
         var events = await RunAsync(Tool(3, per: 1000), Tokens(1000));
@@ -65,7 +65,7 @@ public sealed class TokenMeterTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Without_a_voucher_in_time_it_stops_and_nothing_more_was_delivered()
+    public async Task Voucher_timeout_stops_the_stream_without_delivering_unpaid_tokens()
     {
         await TakeAsync(15);
         var events = await RunAsync(Tool(10), Tokens(3), timeout: TimeSpan.FromMilliseconds(50));
@@ -75,7 +75,7 @@ public sealed class TokenMeterTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_stream_uses_no_more_of_the_balance_than_its_payer_allows()
+    public async Task Stream_does_not_spend_more_than_its_allowance()
     {
         await TakeAsync(1_000);
         var allowance = new StreamAllowance(Amount.MicroUsdc(25));
@@ -100,7 +100,7 @@ public sealed class TokenMeterTests : PatientTestKit
     }
 
     [Fact]
-    public async Task An_allowance_that_does_not_come_stops_the_stream()
+    public async Task Allowance_timeout_stops_the_stream()
     {
         await TakeAsync(1_000);
         var events = new List<MeteredEvent>();

@@ -23,7 +23,7 @@ public class SessionVerifierTests
     private readonly SessionVerifier _desk = Desk([Chain], 0);
 
     [Fact]
-    public void Both_wires_are_offered_with_their_escrows_and_the_clients_channel()
+    public void Evm_and_tempo_challenges_include_their_escrow_and_the_client_channel()
     {
         var challenges = MppChallenge.ReadAll(_desk.Ask(Route));
         Assert.Equal([("evm", "session"), ("tempo", "session")], challenges.Select(c => (c.Method, c.Intent)));
@@ -37,7 +37,7 @@ public class SessionVerifierTests
     }
 
     [Fact]
-    public void A_chain_without_an_escrow_offers_no_session()
+    public void Chain_without_an_escrow_offers_no_session()
     {
         Assert.False(Desk([Payer.Chain], 0).Takes(Currency.Usdc));
         Assert.False(_desk.Takes(Currency.Parse("EURC")));
@@ -49,7 +49,7 @@ public class SessionVerifierTests
     [InlineData("topUp", SessionAction.TopUp)]
     [InlineData("voucher", SessionAction.Voucher)]
     [InlineData("close", SessionAction.Close)]
-    public void Actions_are_read(string action, object expected)
+    public void Credential_is_parsed_for_each_action(string action, object expected)
     {
         var (credential, problem) = _desk.Read(Answer(1, Payload(action)), Route);
         Assert.Null(problem);
@@ -70,7 +70,7 @@ public class SessionVerifierTests
     [InlineData("cumulativeAmount", "9007199254740992")]
     [InlineData("cumulativeAmount", "340282366920938463463374607431768211456")]
     [InlineData("signature", "0x00")]
-    public void What_is_malformed_is_told_so(string member, string value)
+    public void Malformed_payload_is_reported_as_a_malformed_credential(string member, string value)
     {
         var payload = Payload("voucher");
         payload[member] = value;
@@ -78,7 +78,7 @@ public class SessionVerifierTests
     }
 
     [Fact]
-    public void A_challenge_of_another_peer_resource_or_price_is_refused()
+    public void Challenge_for_another_peer_resource_or_price_is_rejected()
     {
         var header = Answer(0, Payload("voucher"));
         Assert.Equal("invalid-challenge", Desk([Chain], 1).Read(header, Route).Problem?.Kind);
@@ -89,7 +89,7 @@ public class SessionVerifierTests
     }
 
     [Fact]
-    public void Tokens_travel_whole_whatever_is_in_them()
+    public void Token_with_line_breaks_is_encoded_as_a_single_event()
     {
         Assert.Equal("event: message\ndata: a\n\n", StreamEvents.Message("a"));
         Assert.Equal("event: message\ndata: a\ndata: \ndata: b: c\n\n", StreamEvents.Message("a\r\n\nb: c"));
@@ -97,7 +97,7 @@ public class SessionVerifierTests
     }
 
     [Fact]
-    public void A_receipt_has_what_sessions_of_mppx_ask_of_it()
+    public void Receipt_has_the_fields_that_mppx_sessions_require()
     {
         var credential = _desk.Read(Answer(1, Payload("voucher")), Route).Credential!;
         var receipt = StreamEvents.ReceiptOf(credential, Amount.MicroUsdc(300), Amount.MicroUsdc(200), 2, DateTimeOffset.UnixEpoch).ToJson();

@@ -37,7 +37,7 @@ public sealed class ChannelWatchTests
     [InlineData(true, ChannelPhase.Closing, 900UL, 0UL, 0UL, 0)]
     [InlineData(true, ChannelPhase.Closed, 900UL, 0UL, 7UL, 0)]
     [InlineData(false, ChannelPhase.Open, 900UL, 0UL, 7UL, 0)]
-    public void What_is_done_follows_from_how_the_channel_stands(
+    public void Watch_step_is_chosen_from_the_channel_state(
         bool onChain,
         ChannelPhase phase,
         ulong accepted,
@@ -67,7 +67,7 @@ public sealed class ChannelWatchTests
     }
 
     [SkippableFact]
-    public async Task What_was_accepted_is_settled_at_the_threshold_and_once()
+    public async Task Accepted_amount_is_settled_once_when_it_reaches_the_threshold()
     {
         await using var on = await Payee.StartAsync("threshold");
         await on.TakeAsync(499);
@@ -86,7 +86,7 @@ public sealed class ChannelWatchTests
     }
 
     [SkippableFact]
-    public async Task When_the_payer_asks_to_close_all_that_was_accepted_is_claimed_and_the_rest_refunded()
+    public async Task Close_request_claims_the_accepted_amount_and_refunds_the_rest()
     {
         await using var on = await Payee.StartAsync("closing");
         await on.TakeAsync(321);
@@ -98,7 +98,7 @@ public sealed class ChannelWatchTests
     }
 
     [SkippableFact]
-    public async Task A_payer_that_asks_to_close_while_the_payee_sleeps_still_pays()
+    public async Task Close_request_while_the_payee_is_offline_is_settled_after_a_restart()
     {
         await using var on = await Payee.StartAsync("asleep");
         await on.TakeAsync(400);

@@ -45,7 +45,7 @@ public sealed class CreditTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_pays_each_other_goes_on_as_long_as_one_owes_no_more_than_the_credit_net()
+    public async Task Peers_can_keep_paying_each_other_while_the_net_debt_is_within_the_credit_limit()
     {
         for (var round = 0; round < 4; round++)
         {
@@ -65,7 +65,7 @@ public sealed class CreditTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Money_that_came_another_way_and_a_limit_of_its_own_let_a_peer_go_on()
+    public async Task External_payment_or_a_higher_peer_limit_restores_credit()
     {
         Assert.Null(await BuyAsync(_a, _b));
         Assert.Null(await BuyAsync(_a, _b));

@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Tools.Invocation;
 public class DeadlineTests(PaidPeerFixture payee, PeerProcessFixture payer) : IClassFixture<PaidPeerFixture>, IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
-    public async Task A_call_that_is_given_up_after_the_payment_was_taken_is_paid_once_in_both_books()
+    public async Task Call_that_times_out_after_payment_is_charged_once_on_both_peers()
     {
         await CallAsync("node.connect", new JsonObject { ["multiaddr"] = payee.Peer.Address.ToString() });
         var session = (await CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["id"]!.GetValue<string>();

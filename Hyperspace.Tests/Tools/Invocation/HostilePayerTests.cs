@@ -57,7 +57,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
 
     [Theory]
     [MemberData(nameof(ForgedVouchers))]
-    public async Task A_forged_voucher_buys_nothing(string what)
+    public async Task Forged_voucher_is_rejected_without_running_the_tool(string what)
     {
         await using var payer = await StartAsync();
         var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
@@ -86,7 +86,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
 
     [Theory]
     [MemberData(nameof(Replayed))]
-    public async Task A_voucher_buys_one_run_of_what_it_was_sent_with(string what)
+    public async Task Replayed_voucher_does_not_buy_a_second_run(string what)
     {
         await using var payer = await StartAsync();
         var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
@@ -102,7 +102,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     }
 
     [Fact]
-    public async Task Another_peer_cannot_use_a_voucher_that_it_overheard()
+    public async Task Intercepted_voucher_cannot_be_used_by_another_peer()
     {
         await using var payer = await StartAsync();
         await using var thief = await StartAsync();
@@ -115,7 +115,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     }
 
     [Fact]
-    public async Task One_payment_runs_one_tool_once_however_many_calls_name_it_at_once()
+    public async Task Concurrent_calls_with_the_same_payment_run_the_tool_once()
     {
         await using var payer = await StartAsync();
         var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
@@ -139,7 +139,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     }
 
     [Fact]
-    public async Task A_paid_picture_whose_answer_was_lost_comes_again_for_the_same_payment()
+    public async Task Paid_image_is_returned_again_for_the_same_payment_without_a_second_run()
     {
         var (picture, runs) = (new byte[2 * 1024 * 1024], 0);
         await using var site = await LoopbackSite.StartAsync(s =>
@@ -172,7 +172,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     }
 
     [Fact]
-    public async Task Two_requests_cannot_race_for_one_voucher()
+    public async Task Only_one_of_several_concurrent_requests_can_spend_a_voucher()
     {
         await using var payer = await StartAsync();
         var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
@@ -189,7 +189,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     [InlineData(RpcMethods.ToolInvoke, "0a01720a")]
     [InlineData(RpcMethods.ChannelOpen, "ffffff")]
     [InlineData(RpcMethods.ChannelStatus, "0a0101")]
-    public async Task Garbage_is_an_invalid_argument(string method, string hex)
+    public async Task Malformed_payload_is_rejected_as_an_invalid_argument(string method, string hex)
     {
         await using var payer = await StartAsync();
         var error = await Assert.ThrowsAsync<RpcException>(() => payer.CallAsync(payee.PeerId, method, Convert.FromHexString(hex)));
@@ -197,7 +197,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     }
 
     [Fact]
-    public async Task No_channel_opens_on_anothers_binding_anothers_terms_or_beyond_the_credit()
+    public async Task Channel_with_a_foreign_binding_foreign_terms_or_excess_credit_is_rejected()
     {
         await using var payer = await StartAsync();
         await using var other = await StartAsync();
@@ -213,7 +213,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     }
 
     [Fact]
-    public async Task A_paid_call_comes_with_a_receipt_for_its_payer_and_nobody_else()
+    public async Task Paid_call_returns_a_receipt_bound_to_its_payer()
     {
         await using var payer = await StartAsync();
         var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);

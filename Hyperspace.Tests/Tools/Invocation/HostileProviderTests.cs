@@ -130,7 +130,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
 
     [Theory]
     [MemberData(nameof(Answers))]
-    public async Task The_books_hold_whatever_a_provider_answers(string what)
+    public async Task Budget_and_channel_stay_consistent_for_any_provider_response(string what)
     {
         var lie = Lies[what];
         await using var provider = await StartAsync(p => p.Answer = lie.Answer);
@@ -185,7 +185,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
 
     [Theory]
     [MemberData(nameof(Terms))]
-    public async Task Nothing_is_signed_on_bad_terms(string what)
+    public async Task No_voucher_is_signed_for_invalid_terms(string what)
     {
         await using var provider = await StartAsync(p => p.Answer = _ => [p.Challenge()]);
         var (set, code) = BadTerms[what];
@@ -199,7 +199,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     }
 
     [Fact]
-    public async Task A_challenge_is_not_paid_unless_the_call_allows_it()
+    public async Task Challenge_is_not_paid_unless_the_max_price_covers_it()
     {
         await using var provider = await StartAsync(p => p.Answer = _ => [p.Challenge()]);
         var session = await BeginAsync(1m);
@@ -215,7 +215,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     }
 
     [Fact]
-    public async Task A_challenge_on_good_terms_is_paid()
+    public async Task Challenge_with_valid_terms_is_paid()
     {
         await using var provider = await StartAsync(p => p.Answer = r => r.Voucher is null ? [p.Challenge()] : [HostilePeer.Receipt(r), HostilePeer.Outcome()]);
         provider.RecordPrice = null;
@@ -225,7 +225,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     }
 
     [Fact]
-    public async Task A_refused_voucher_that_was_kept_is_charged_once_it_comes_to_light_and_the_channel_goes_on()
+    public async Task Voucher_that_was_denied_but_kept_is_charged_when_detected_and_the_channel_recovers()
     {
         // The provider accepts the first voucher but denies it. The second call reveals the accepted amount.
         await using var provider = await StartAsync(p => p.Answer = _ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)]);
@@ -248,7 +248,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task While_a_provider_stalls_the_amount_stays_reserved_and_is_settled_by_its_word(bool taken)
+    public async Task Amount_stays_reserved_while_the_provider_stalls_and_is_settled_from_its_status(bool taken)
     {
         var stall = new TaskCompletionSource();
         await using var provider = await StartAsync(p => p.Stall = stall.Task);
@@ -270,7 +270,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     }
 
     [Fact]
-    public async Task However_many_calls_begin_at_once_the_record_is_asked_for_once()
+    public async Task Concurrent_calls_fetch_the_capability_record_once()
     {
         await using var provider = await StartAsync(_ => { });
         var session = await BeginAsync(0.0005m);

@@ -10,7 +10,7 @@ public class KeptOutcomesTests
     private const int Large = 1024 * 1024;
 
     [Fact]
-    public void Large_outcomes_push_out_no_small_ones_and_free_ones_none_that_were_paid_for()
+    public void Large_results_do_not_evict_small_ones_and_free_results_do_not_evict_paid_ones()
     {
         var cache = new OutcomeCache(capacity: 100, maxBytes: Large, maxLargeBytes: 4 * Large);
         cache.Keep(new("p", "small"), "f", Outcome(10), isPaid: false);
@@ -27,7 +27,7 @@ public class KeptOutcomesTests
     }
 
     [Fact]
-    public void Who_does_not_read_large_answers_gets_no_more_of_them_and_others_do()
+    public void Caller_with_unread_large_responses_is_limited_without_blocking_other_callers()
     {
         var underway = new ResponseBudget(maxBytes: 5 * Large, maxBytesPerCaller: 2 * Large);
         Assert.Null(underway.Count("a", 100));

@@ -21,7 +21,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
-    public async Task A_price_that_went_up_is_not_paid_until_it_was_shown()
+    public async Task Increased_price_is_not_paid_until_it_is_quoted()
     {
         var tool = await seller.RegisterAsync("risen", 0.01m);
         await ShowAsync(tool);
@@ -44,7 +44,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     }
 
     [Fact]
-    public async Task A_priced_tool_that_was_never_shown_needs_a_maxPrice_and_what_was_paid_is_the_limit_from_then_on()
+    public async Task Unquoted_tool_requires_a_max_price_and_the_paid_price_becomes_the_limit()
     {
         var tool = await seller.RegisterAsync("unseen", 0.02m);
         for (var again = 0; again < 2; again++)
@@ -62,7 +62,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     }
 
     [Fact]
-    public async Task A_price_that_rose_within_what_the_call_allows_is_paid_at_once()
+    public async Task Increased_price_within_the_max_price_is_paid_immediately()
     {
         var tool = await seller.RegisterAsync("allowed", 0.01m);
         await ShowAsync(tool);
@@ -74,7 +74,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     [Theory]
     [InlineData(null, 0.01)]
     [InlineData("500", 0)]
-    public async Task A_price_that_fell_is_all_that_is_paid(string? fail, decimal cost)
+    public async Task Only_the_lower_price_is_charged_after_a_price_drop(string? fail, decimal cost)
     {
         var tool = await seller.RegisterAsync("fallen", 1.9m);
         await ShowAsync(tool, 1.9m);
@@ -84,7 +84,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     }
 
     [Fact]
-    public async Task A_free_tool_needs_nothing_and_is_not_paid_once_it_has_a_price()
+    public async Task Free_tool_needs_no_quote_and_is_not_paid_after_it_gets_a_price()
     {
         var tool = await seller.RegisterAsync("free", 0m);
         Assert.Equal(0m, CostOf(await InvokeAsync(tool)));
@@ -95,7 +95,7 @@ public sealed class PriceLimitTests(PeerProcessFixture buyer, PaidPeerFixture se
     }
 
     [ThoroughFact]
-    public async Task The_verb_has_the_same_limit_and_takes_another_one()
+    public async Task Invoke_command_enforces_the_quote_unless_max_price_is_given()
     {
         var tool = await seller.RegisterAsync("by-verb", 0.01m);
         Assert.Equal(0, (await Cli.RunAsync(null, "discover", "by-verb", "--data", buyer.DataDirectory)).ExitCode);

@@ -21,7 +21,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     [InlineData("status")]
     [InlineData(CountingTool.TooLarge)]
     [InlineData(CountingTool.Cut)]
-    public async Task A_failed_call_costs_nothing_in_either_book_and_can_be_rated(string how)
+    public async Task Failed_call_is_refunded_on_both_peers_and_can_be_rated(string how)
     {
         await ConnectAsync();
         var (session, before) = (await BeginAsync(), await BooksAsync());
@@ -53,7 +53,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     }
 
     [Fact]
-    public async Task A_call_that_fails_after_its_caller_gave_up_is_given_back_when_the_payee_says_so()
+    public async Task Call_that_fails_after_the_caller_times_out_is_refunded_when_the_payee_reports_it()
     {
         await ConnectAsync();
         var (session, before) = (await BeginAsync(), await BooksAsync());
@@ -70,7 +70,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     }
 
     [Fact]
-    public async Task Provoked_failures_buy_no_free_work_beyond_what_was_paid_for_served_calls_and_a_few_a_day()
+    public async Task Refunds_are_limited_to_a_daily_quota_plus_the_amount_paid_for_successful_calls()
     {
         await using var cheat = await HostilePeer.StartAsync();
         await cheat.DialAsync(payee.Peer.Address.ToString());
@@ -134,7 +134,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
 
     [Theory]
     [MemberData(nameof(SentRecords))]
-    public async Task A_payer_believes_a_refund_that_is_the_payees_word_on_this_call_and_no_more_than_it_cost(string what)
+    public async Task Payer_accepts_only_a_refund_signed_by_the_payee_for_this_call_up_to_its_price(string what)
     {
         var (record, refunded) = Records[what];
         await using var provider = await HostilePeer.StartAsync();

@@ -41,7 +41,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
 
     [Theory]
     [MemberData(nameof(Tools))]
-    public async Task A_repeated_call_gives_the_same_answer_and_is_run_paid_and_traced_once(string kind, decimal price, int padding)
+    public async Task Repeated_call_returns_the_same_result_and_is_run_paid_and_traced_once(string kind, decimal price, int padding)
     {
         seller.Tool.Padding = padding;
         var tool = await ToolAsync(kind, price);
@@ -68,7 +68,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
     [InlineData("paid", 0.01)]
     [InlineData("free", 0)]
     [InlineData("own", 0)]
-    public async Task Calls_of_one_key_that_come_at_once_share_one_run_and_so_does_one_that_comes_after_the_deadline(string kind, decimal price)
+    public async Task Concurrent_calls_with_the_same_key_share_one_run_even_after_the_first_times_out(string kind, decimal price)
     {
         var tool = await ToolAsync(kind, price);
         using var gate = seller.Tool.Close();
@@ -85,7 +85,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
     }
 
     [Fact]
-    public async Task What_was_refused_before_it_ran_may_be_tried_again_with_the_same_key()
+    public async Task Call_rejected_before_it_ran_can_be_retried_with_the_same_key()
     {
         var tool = await ToolAsync("refused", 0.01m);
         Assert.Equal("PRICE_CHANGED", CodeOf(await InvokeAsync(tool, "a", 1, maxPrice: 0.009m)));
@@ -94,7 +94,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
     }
 
     [Fact]
-    public async Task A_paid_call_is_answered_again_also_when_its_tool_costs_more_or_its_session_has_ended()
+    public async Task Paid_call_returns_its_result_again_after_a_price_increase_or_session_end()
     {
         var tool = await ToolAsync("rising", 0.01m);
         var first = Result(await InvokeAsync(tool, "a", 1))["content"]!.GetValue<string>();
@@ -105,7 +105,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
     }
 
     [Fact]
-    public async Task The_verb_is_repeated_without_a_session()
+    public async Task Invoke_command_is_idempotent_without_a_session()
     {
         var tool = await ToolAsync("by-verb", 0.01m);
         string[] verb = ["invoke", tool, """{"number":1}""", "--max-price", "0.01", "--idempotency-key", "job 17", "--data", buyer.DataDirectory];
@@ -121,7 +121,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
     }
 
     [Fact]
-    public async Task The_verb_is_repeated_with_a_budget_that_does()
+    public async Task Invoke_command_can_be_retried_with_a_sufficient_budget()
     {
         var tool = await ToolAsync("dear-by-verb", 0.5m);
         string[] verb = ["invoke", tool, "{}", "--max-price", "0.5", "--idempotency-key", "order 1", "--data", buyer.DataDirectory];
@@ -134,7 +134,7 @@ public sealed class RepeatedCallTests(PeerProcessFixture buyer, PaidPeerFixture 
     }
 
     [Fact]
-    public async Task What_was_served_is_told_again_when_the_tool_is_gone()
+    public async Task Cached_result_is_returned_after_the_tool_is_unregistered()
     {
         await seller.RegisterAsync("gone", 0);
         await using var caller = await HostilePeer.StartAsync();

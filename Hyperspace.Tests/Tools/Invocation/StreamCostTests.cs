@@ -29,7 +29,7 @@ public sealed class StreamCostTests : PatientTestKit
     private static readonly RegisteredTool Tool = new(new ToolDefinition("tell", "", [], "{}", Amount.MicroUsdc(10), 1), new ToolProvider("echo", "{}"));
 
     [Fact]
-    public async Task It_says_what_it_knows()
+    public async Task Provider_reports_the_cost_when_it_is_known()
     {
         var ended = Assert.Single(await StreamAsync(ErrorCodes.ChannelNotFound)).Ended;
         Assert.Equal((false, 0UL), (ended.Ok, ended.CostMicro));
@@ -38,7 +38,7 @@ public sealed class StreamCostTests : PatientTestKit
     [Theory]
     [InlineData(ErrorCodes.Timeout)]
     [InlineData(ErrorCodes.JournalFailed)]
-    public async Task It_says_nothing_while_more_may_be_journalled_so_that_the_payer_asks(string code) =>
+    public async Task Provider_reports_no_cost_while_a_charge_may_still_be_persisted(string code) =>
         Assert.Equal(RpcStatus.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => StreamAsync(code))).Status);
 
     /// <summary>Returns the response frames of a one-token stream whose channel rejects the charge with the given error code.</summary>

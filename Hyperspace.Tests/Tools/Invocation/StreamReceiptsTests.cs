@@ -15,7 +15,7 @@ public class StreamReceiptsTests
     private static readonly PeerIdentity Payee = RatingsTests.Who(2);
 
     [Fact]
-    public void The_receipt_over_the_most_is_held_in_whatever_order_they_come()
+    public void Receipt_with_the_highest_amount_is_retained_in_any_order()
     {
         var receipts = Receipts();
         Assert.Null(receipts.Best);
@@ -28,7 +28,7 @@ public class StreamReceiptsTests
     }
 
     [Fact]
-    public void What_is_not_this_streams_or_not_true_is_left_out()
+    public void Invalid_receipt_or_receipt_for_another_stream_is_ignored()
     {
         var receipts = Receipts();
         receipts.Offer(Sealed(Payee, Payer, "req", 10));

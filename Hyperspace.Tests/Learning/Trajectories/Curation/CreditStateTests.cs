@@ -20,7 +20,7 @@ public class CreditStateTests
     ];
 
     [Property(MaxTest = 300)]
-    public bool The_same_records_in_any_order_and_number_leave_the_same_counters(int seed)
+    public bool Counters_are_independent_of_record_order_and_duplication(int seed)
     {
         var random = new Random(seed);
         var chosen = Enumerable.Range(0, 60).Select(_ => Pool[random.Next(Pool.Length)]).ToArray();
@@ -30,7 +30,7 @@ public class CreditStateTests
     }
 
     [Property(MaxTest = 200)]
-    public bool Two_halves_that_exchange_what_they_kept_agree_with_one_that_saw_everything(int seed)
+    public bool Merging_two_halves_equals_merging_all_records(int seed)
     {
         var random = new Random(seed);
         var all = Pool.OrderBy(_ => random.Next()).Take(80).ToArray();
@@ -39,7 +39,7 @@ public class CreditStateTests
     }
 
     [Property(MaxTest = 100)]
-    public bool No_bound_is_ever_exceeded_and_nobody_displaces_this_peers_own(int seed)
+    public bool Limits_are_never_exceeded_and_other_authors_cannot_evict_local_records(int seed)
     {
         var random = new Random(seed);
         var self = Runs.Author(0).PeerId.ToString();
@@ -66,7 +66,7 @@ public class CreditStateTests
     }
 
     [Fact]
-    public void Counters_of_an_author_only_grow()
+    public void Counters_of_an_author_never_decrease()
     {
         var state = Merged([Of(1, Id(1), 5, 2), Of(1, Id(1), 3, 3, serial: 1), Of(2, Id(1), 1, 0)]);
         Assert.Equal([(1UL, 0UL), (5UL, 2UL)], state.Of(Id(1)).Select(r => (r.Retrieved, r.Succeeded)).Order());
@@ -74,7 +74,7 @@ public class CreditStateTests
     }
 
     [Fact]
-    public void What_breaks_the_rules_is_no_credit()
+    public void Invalid_credits_are_rejected()
     {
         string? Refused(Action<ExemplarCredits> change, string type = EnvelopeTypes.ExemplarCredits)
         {
@@ -103,7 +103,7 @@ public class CreditStateTests
     }
 
     [Fact]
-    public void Q_is_the_share_of_successes_near_the_prior_while_little_is_known()
+    public void Q_value_is_the_success_rate_smoothed_toward_the_prior()
     {
         var run = Runs.Kept(7, 1.0, "goal");
         double Q(params CreditRecord[] records) => new ExemplarValue("self", Merged(records), _ => 1).Of(run);
@@ -114,7 +114,7 @@ public class CreditStateTests
     }
 
     [Fact]
-    public void An_author_counts_by_trust_and_up_to_a_cap_and_not_for_its_own_runs()
+    public void Credits_are_weighted_by_trust_capped_and_ignored_for_the_authors_own_runs()
     {
         var run = Runs.Kept(7, 1.0, "goal");
         double Q(Func<string, double> weightOf, params CreditRecord[] records) => new ExemplarValue("self", Merged(records), weightOf).Of(run);

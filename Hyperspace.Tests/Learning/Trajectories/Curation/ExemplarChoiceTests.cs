@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Learning.Trajectories.Curation;
 public class ExemplarChoiceTests
 {
     [Fact]
-    public void What_helped_others_comes_first_among_equally_near_runs()
+    public void Exemplar_with_better_credits_ranks_first_among_equally_similar_runs()
     {
         var (a, b) = (Runs.Kept(1, 1.0, "yamux window"), Runs.Kept(2, 1.0, "window of yamux", 1));
         var credits = CreditState.Empty("self", CreditLimits.Default).Merge(Credit(3, a, 10, 1)).Merge(Credit(3, b, 10, 9));
@@ -16,21 +16,21 @@ public class ExemplarChoiceTests
     }
 
     [Fact]
-    public void Nearness_and_value_both_count()
+    public void More_similar_run_ranks_first_among_runs_of_equal_value()
     {
         var (near, far) = (Runs.Kept(1, 1.0, "yamux flow control window"), Runs.Kept(2, 1.0, "noise handshake"));
         Assert.Equal([near, far], Rank([far, near], "yamux window", CreditState.Empty("self", CreditLimits.Default), _ => 1));
     }
 
     [Fact]
-    public void Every_goal_shows_its_best_before_any_shows_its_second()
+    public void Best_run_of_every_goal_ranks_before_the_second_run_of_any_goal()
     {
         var runs = Enumerable.Range(0, 4).Select(i => Runs.Kept(i, 1.0, "yamux window", i)).Append(Runs.Kept(5, 0.8, "noise", 9)).ToList();
         Assert.Equal(runs[4], Rank(runs, "yamux window", CreditState.Empty("self", CreditLimits.Default), _ => 1)[1]);
     }
 
     [Fact]
-    public void An_unproven_author_is_shown_only_while_no_one_is_proven()
+    public void Untrusted_authors_are_used_only_when_no_author_is_trusted()
     {
         var (proven, unproven) = (Runs.Kept(1, 0.8, "noise"), Runs.Kept(2, 1.0, "yamux window"));
         var none = CreditState.Empty("self", CreditLimits.Default);
@@ -39,7 +39,7 @@ public class ExemplarChoiceTests
     }
 
     [Fact]
-    public void Failures_and_unverified_repairs_are_no_examples_and_verified_repairs_come_last()
+    public void Failures_and_unverified_repairs_are_excluded_and_verified_repairs_rank_last()
     {
         var (success, failure) = (Runs.Kept(1, 0.8, "noise"), Runs.Kept(2, 0.1, "yamux"));
         var (good, bad) = (Runs.Repair(3, 1.0, "yamux", failure), Runs.Repair(4, 0.5, "yamux", failure));
@@ -49,7 +49,7 @@ public class ExemplarChoiceTests
     }
 
     [Fact]
-    public void The_frontier_is_what_goes_well_sometimes()
+    public void Curriculum_contains_goals_with_mixed_outcomes()
     {
         KeptTrajectory[] Goal(string input, int author, int successes, int failures) =>
             [.. Enumerable.Range(0, successes + failures).Select(i => Runs.Kept(author, i < successes ? 1 : 0, input, i))];
@@ -71,7 +71,7 @@ public class ExemplarChoiceTests
     }
 
     [Fact]
-    public void The_frontier_names_the_newest_failure_that_is_not_repaired_yet()
+    public void Curriculum_references_the_newest_unrepaired_failure()
     {
         var self = Runs.Author(1).PeerId.ToString();
         var (older, newer) = (Runs.Kept(1, 0, "yamux", 1), Runs.Kept(1, 0.1, "yamux", 2));

@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.Learning.Trajectories.Curation;
 public class ExemplarVersionsTests
 {
     [Fact]
-    public void A_set_that_did_worse_is_taken_back_and_one_that_did_better_stays()
+    public void Worse_exemplar_set_is_rolled_back_and_a_better_set_is_promoted()
     {
         var first = Add(ExemplarVersions.None, 10, ["a"]);
         var worse = Add(Ended(first, stable: 3, settledRuns: 4, growing: 5, growingRuns: 8), 10, ["a", "b"]);
@@ -24,7 +24,7 @@ public class ExemplarVersionsTests
     }
 
     [Fact]
-    public void What_was_handed_out_before_a_checkpoint_does_not_judge_the_next_segment()
+    public void Context_issued_before_a_checkpoint_does_not_count_for_the_next_segment()
     {
         var first = Add(ExemplarVersions.None, 10, ["a"]);
         Assert.Same(first, first.Ended(version: 0, stable: false, success: false));
@@ -32,7 +32,7 @@ public class ExemplarVersionsTests
     }
 
     [Fact]
-    public void Every_fourth_context_comes_from_the_version_once_there_is_one()
+    public void Every_fourth_context_uses_the_stable_version_once_it_exists()
     {
         var first = Add(ExemplarVersions.None, 10, ["a"]);
         Assert.Equal([false, false, false, true, false, false, false, true], Enumerable.Range(0, 8).Select(n => first.UsesStable(n)));
@@ -40,7 +40,7 @@ public class ExemplarVersionsTests
     }
 
     [Property(MaxTest = 50)]
-    public bool Both_sets_stay_bounded(int seed)
+    public bool Stable_and_excluded_sets_stay_bounded(int seed)
     {
         var random = new Random(seed);
         var state = ExemplarVersions.None;

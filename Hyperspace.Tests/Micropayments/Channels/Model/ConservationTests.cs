@@ -24,7 +24,7 @@ public class ConservationTests(ITestOutputHelper output)
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_history_that_failed_before_holds(int seed) => Run(seed);
+    public void Money_is_conserved_in_a_history_that_previously_failed(int seed) => Run(seed);
 
     private static void Run(int seed)
     {
