@@ -22,7 +22,7 @@ public static class EngineExtensions
     /// <summary>
     /// Returns the name of a peer's actor system. In a cluster the name includes the term, so that a process from an earlier term cannot join.
     /// </summary>
-    public static string SystemName(PeerOptions options) =>
+    public static string GetSystemName(PeerOptions options) =>
         options is { Cluster: not null, Database.Term: var term } ? string.Create(CultureInfo.InvariantCulture, $"hyperspace-{term}") : "hyperspace";
 
     /// <summary>

@@ -62,7 +62,7 @@ public static class PeerExtensions
                 [Topics.Settlements] = SettlementRecords.Topic.Validator(time),
             }
         );
-        return services.AddAkka(EngineExtensions.SystemName(options), (builder, provider) => builder
+        return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) => builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithTransport()
                 .WithSessions()

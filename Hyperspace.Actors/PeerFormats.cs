@@ -52,7 +52,7 @@ public static class PeerFormats
 
     /// <summary>Creates the local mirrors of all stores whose rows are in the peer's database, for a peer that uses a database.</summary>
     /// <param name="dataDirectory">The directory that contains the mirror files.</param>
-    /// <param name="tell">Receives messages about the progress of long operations, synchronization failures, and mirror files that were moved aside.</param>
-    public static Replicas ReplicasIn(string dataDirectory, Action<string> tell) =>
-        new([NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, ShownPrices.Shared, LedgerFile.Shared], dataDirectory, tell);
+    /// <param name="log">Receives messages about the progress of long operations, synchronization failures, and mirror files that were moved aside.</param>
+    public static Replicas CreateStoreMirrors(string dataDirectory, Action<string> log) =>
+        new([NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, ShownPrices.Shared, LedgerFile.Shared], dataDirectory, log);
 }

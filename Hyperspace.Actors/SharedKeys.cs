@@ -11,7 +11,7 @@ public static class SharedKeys
     /// Creates any shared keys that are missing from a data directory. A peer normally creates them on first use, which would give each process different keys.
     /// </summary>
     /// <exception cref="InvalidDataException">An existing key file is corrupt.</exception>
-    public static void Make(string dataDirectory)
+    public static void EnsureCreated(string dataDirectory)
     {
         PrivateNotes.LoadOrCreate(dataDirectory).Dispose();
         ChallengeKey.LoadOrCreate(dataDirectory);

@@ -77,7 +77,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         if (gateway is { Cluster: not null, Database: { } database })
         {
             var address = Cluster.Get(system).SelfAddress.ToString();
-            database.Status.Gateway = new GatewayEntry(address, database.Term, MemberExtensions.Build, MemberExtensions.SettingsOf(gateway));
+            database.Status.Gateway = new GatewayEntry(address, database.Term, ClusterMemberExtensions.BuildDigest, ClusterMemberExtensions.GetSettingsDigest(gateway));
         }
     }
 
@@ -143,8 +143,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     private string? Objection(GatewayEntry gateway) =>
-        gateway.Build != MemberExtensions.Build ? "This process runs a different build than the leader and will join when both run the same build."
-        : gateway.Settings != MemberExtensions.SettingsOf(options)
+        gateway.Build != ClusterMemberExtensions.BuildDigest ? "This process runs a different build than the leader and will join when both run the same build."
+        : gateway.Settings != ClusterMemberExtensions.GetSettingsDigest(options)
             ? "The --chains, --max-credit, --profile or failed-call policy of this process differs from the leader's. "
                 + "Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)

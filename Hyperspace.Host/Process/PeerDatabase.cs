@@ -41,7 +41,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
                 );
         }
 
-        var replicas = PeerFormats.ReplicasIn(options.DataDirectory, Console.Error.WriteLine);
+        var replicas = PeerFormats.CreateStoreMirrors(options.DataDirectory, Console.Error.WriteLine);
         var hadDatabase = File.Exists(mark);
         if (!hadDatabase)
         {

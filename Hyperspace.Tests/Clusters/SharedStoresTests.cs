@@ -50,7 +50,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await (await PeerProcess.StartAsync(options, 0, default)).DisposeAsync();
         options = options with { Database = options.Database! with { Term = 1 } };
         var second = _directories.Next();
-        var replicas = PeerFormats.ReplicasIn(second, Assert.Fail);
+        var replicas = PeerFormats.CreateStoreMirrors(second, Assert.Fail);
         using var store = MatrixStore.Open(options.DataDirectory, out _);
         store.Share(MatrixStore.Shared.WriterFor(options, Akka.Event.NoLogger.Instance));
         var index = new CapabilityIndex(store);
@@ -95,7 +95,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await using (var notes = new NoteStore(options.DataDirectory, NoteStore.Shared.WriterFor(term, Akka.Event.NoLogger.Instance)))
         {
             await notes.GrantAsync(grant, DateTimeOffset.UnixEpoch);
-            PeerFormats.ReplicasIn(next.DataDirectory, Assert.Fail).CatchUp(term.Database, default);
+            PeerFormats.CreateStoreMirrors(next.DataDirectory, Assert.Fail).CatchUp(term.Database, default);
             await using var there = new NoteStore(next.DataDirectory);
             Assert.Equal([grant], there.Grants());
         }

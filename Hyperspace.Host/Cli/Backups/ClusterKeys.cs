@@ -48,7 +48,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         // would not recognize the others.
         try
         {
-            SharedKeys.Make(dataDirectory);
+            SharedKeys.EnsureCreated(dataDirectory);
             ApiToken.LoadOrCreate(dataDirectory);
             new RemoteClients(dataDirectory).Own().Dispose();
         }

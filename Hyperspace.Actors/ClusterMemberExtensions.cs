@@ -23,18 +23,18 @@ namespace Hyperspace.Actors;
 /// <summary>
 /// Extension methods that host a cluster member: a follower process that handles a share of the peer's sessions, channels and inbound calls (ADR-0060).
 /// </summary>
-public static class MemberExtensions
+public static class ClusterMemberExtensions
 {
     /// <summary>
     /// A digest that identifies this build. A member must have the same digest as its gateway, because cluster messages are compatible only within one build.
     /// </summary>
-    public static string Build { get; } = Digest($"{typeof(PeerOptions).Module.ModuleVersionId} {typeof(Refusal).Module.ModuleVersionId}");
+    public static string BuildDigest { get; } = Digest($"{typeof(PeerOptions).Module.ModuleVersionId} {typeof(Refusal).Module.ModuleVersionId}");
 
     /// <summary>
     /// Returns a digest of the settings that affect channels and calls. A member must have the same digest as its gateway, so that a buyer gets the same terms
     /// from every process.
     /// </summary>
-    public static string SettingsOf(PeerOptions options) =>
+    public static string GetSettingsDigest(PeerOptions options) =>
         Digest(
             string.Join(
                 ' ',
@@ -76,7 +76,7 @@ public static class MemberExtensions
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>()));
         services.AddChains();
         services.AddTrust();
-        return services.AddAkka(EngineExtensions.SystemName(options), (builder, provider) =>
+        return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder
                 .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
                 .WithSessions()
