@@ -91,7 +91,7 @@ churn.SetAction(
             cancellationToken
         );
         Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
-        return report.Flat ? 0 : 1;
+        return report.IsFlat ? 0 : 1;
     }
 );
 

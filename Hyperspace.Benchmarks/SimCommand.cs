@@ -12,12 +12,12 @@ internal static class SimCommand
     public static Command Create(Option<bool> json) =>
         new("sim", "Simulate protocols in virtual time, in one process and without sockets. The same seed produces the same run.")
         {
-            Gossip(json),
-            Soak(json),
+            CreateGossipCommand(json),
+            CreateSoakCommand(json),
             SimDhtCommand.Create(json),
         };
 
-    private static Command Gossip(Option<bool> json)
+    private static Command CreateGossipCommand(Option<bool> json)
     {
         var peers = new Option<int[]>("--peers")
         {
@@ -87,7 +87,7 @@ internal static class SimCommand
         return command;
     }
 
-    private static Command Soak(Option<bool> json)
+    private static Command CreateSoakCommand(Option<bool> json)
     {
         var hours = new Option<double>("--hours") { Description = "The duration, in virtual hours.", DefaultValueFactory = _ => 24 };
         var peers = new Option<int>("--peers") { Description = "The number of peers.", DefaultValueFactory = _ => 60 };

@@ -25,7 +25,7 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);
 
     // // The allowance is a fraction of the mean, with a small absolute minimum, because churn gives every fitted line some slope.
-    private static readonly (string Name, Func<ChurnSample, double> Of, double Share, double AtLeast)[] Watched =
+    private static readonly (string Name, Func<ChurnSample, double> Of, double Share, double AtLeast)[] Metrics =
     [
         ("resident memory, MiB", s => s.RssMiB, 0.05, 4),
         ("managed heap, MiB", s => s.HeapMiB, 0.10, 1),
@@ -33,7 +33,7 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
         ("streams", s => s.Streams, 0.10, 12),
     ];
 
-    public bool Flat => Growths().All(g => g.Growth <= g.Allowed);
+    public bool IsFlat => GetGrowth().All(g => g.Growth <= g.Allowed);
 
     public string ToJson() =>
         JsonSerializer.Serialize(
@@ -42,14 +42,14 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
                 samples = Samples,
                 pings = Pings,
                 failures = Failures,
-                growth = Growths()
+                growth = GetGrowth()
                     .Select(g => new
                     {
                         g.Name,
                         g.Growth,
                         g.Allowed,
                     }),
-                flat = Flat,
+                flat = IsFlat,
             },
             CamelCase
         );
@@ -57,7 +57,7 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
     public string ToMarkdown()
     {
         var text = new StringBuilder(
-            $"{LoopReport.Machine()}\n\n| s | RSS, MiB | heap, MiB | handles | streams | connections | messages | js peers started "
+            $"{FigureReport.DescribeMachine()}\n\n| s | RSS, MiB | heap, MiB | handles | streams | connections | messages | js peers started "
                 + $"|\n|---|---|---|---|---|---|---|---|\n"
         );
         foreach (var s in Samples)
@@ -72,25 +72,25 @@ internal sealed record ChurnReport(IReadOnlyList<ChurnSample> Samples, int Pings
             CultureInfo.InvariantCulture,
             $"\n{Pings} pings, {Failures} failed commands\n\n| after warm-up | growth | allowed |\n|---|---|---|\n"
         );
-        foreach (var (name, growth, allowed) in Growths())
+        foreach (var (name, growth, allowed) in GetGrowth())
         {
             text.Append(CultureInfo.InvariantCulture, $"| {name} | {growth:0.00} | {allowed:0.00} |\n");
         }
 
-        return text.Append(Flat ? "\nflat\n" : "\nNOT flat\n").ToString();
+        return text.Append(IsFlat ? "\nflat\n" : "\nNOT flat\n").ToString();
     }
 
-    private IEnumerable<(string Name, double Growth, double Allowed)> Growths()
+    private IEnumerable<(string Name, double Growth, double Allowed)> GetGrowth()
     {
         var after = Samples.Skip(Samples.Count / 3).ToList();
-        return Watched.Select(w => (w.Name, Slope(after, w.Of) * (after[^1].Seconds - after[0].Seconds), Math.Max(w.AtLeast, w.Share * after.Average(w.Of))));
+        return Metrics.Select(w => (w.Name, Slope(after, w.Of) * (after[^1].Seconds - after[0].Seconds), Math.Max(w.AtLeast, w.Share * after.Average(w.Of))));
     }
 
     /// <summary>Returns the least-squares slope of a metric, per second.</summary>
-    private static double Slope(IReadOnlyList<ChurnSample> samples, Func<ChurnSample, double> of)
+    private static double Slope(IReadOnlyList<ChurnSample> samples, Func<ChurnSample, double> selector)
     {
-        var (x, y) = (samples.Average(s => s.Seconds), samples.Average(of));
+        var (x, y) = (samples.Average(s => s.Seconds), samples.Average(selector));
         var spread = samples.Sum(s => (s.Seconds - x) * (s.Seconds - x));
-        return spread == 0 ? 0 : samples.Sum(s => (s.Seconds - x) * (of(s) - y)) / spread;
+        return spread == 0 ? 0 : samples.Sum(s => (s.Seconds - x) * (selector(s) - y)) / spread;
     }
 }

@@ -11,33 +11,33 @@ namespace Hyperspace.Benchmarks.Churn;
 internal sealed class ChurnSoak
 {
     private const string Topic = "churn";
-    private const int Partners = 4;
+    private const int JsPeerCount = 4;
     private const int Rate = 20;
     private const double MiB = 1 << 20;
-    private static readonly TimeSpan SampleEvery = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan PingEvery = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ShortestLife = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan LongestLife = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinPeerLifetime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxPeerLifetime = TimeSpan.FromSeconds(30);
     private readonly Random _random = new(1);
     private int _started;
     private int _pings;
     private int _failures;
 
     /// <exception cref="InvalidOperationException">js-libp2p cannot be installed on this machine.</exception>
-    public async Task<ChurnReport> RunAsync(TimeSpan duration, Action<string> tell, CancellationToken cancellationToken)
+    public async Task<ChurnReport> RunAsync(TimeSpan duration, Action<string> progress, CancellationToken cancellationToken)
     {
-        foreach (var line in (int[])[2, 3])
+        foreach (var majorVersion in (int[])[2, 3])
         {
-            if (await NpmFolder.InstallAsync($"libp2p-{line}") is { } missing)
+            if (await NpmFolder.InstallAsync($"libp2p-{majorVersion}") is { } missing)
             {
                 throw new InvalidOperationException(missing);
             }
         }
 
-        await using var us = await Contestant.Hyperspace.StartOneAsync();
-        await us.CallAsync("subscribe", new { topic = Topic, quiet = true });
-        Forget(
-            us.CallAsync(
+        await using var local = await Libp2pImplementation.Hyperspace.StartOneAsync();
+        await local.CallAsync("subscribe", new { topic = Topic, quiet = true });
+        IgnoreFailure(
+            local.CallAsync(
                 "publish",
                 new
                 {
@@ -49,17 +49,17 @@ internal sealed class ChurnSoak
                 Timeout.InfiniteTimeSpan
             )
         );
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var lives = Enumerable.Range(0, Partners).Select(i => LivesAsync(us, 2 + (i % 2), over.Token)).ToList();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var peerLoops = Enumerable.Range(0, JsPeerCount).Select(i => RunJsPeersAsync(local, 2 + (i % 2), stop.Token)).ToList();
         var samples = new List<ChurnSample>();
         var clock = Stopwatch.StartNew();
         try
         {
-            using var timer = new PeriodicTimer(SampleEvery);
+            using var timer = new PeriodicTimer(SampleInterval);
             while (clock.Elapsed < duration)
             {
                 await timer.WaitForNextTickAsync(cancellationToken);
-                var s = await us.CallAsync("stats", new { collect = true });
+                var s = await local.CallAsync("stats", new { collect = true });
                 samples.Add(
                     new ChurnSample(
                         clock.Elapsed.TotalSeconds,
@@ -72,27 +72,27 @@ internal sealed class ChurnSoak
                         Volatile.Read(ref _started)
                     )
                 );
-                tell($"{samples[^1]}");
+                progress($"{samples[^1]}");
             }
         }
         finally
         {
-            await over.CancelAsync();
-            await Task.WhenAll(lives);
+            await stop.CancelAsync();
+            await Task.WhenAll(peerLoops);
         }
 
         return new ChurnReport(samples, _pings, _failures);
     }
 
-    private async Task LivesAsync(JsonLinesPeer us, int line, CancellationToken cancellationToken)
+    private async Task RunJsPeersAsync(JsonLinesPeer local, int majorVersion, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
         {
-            await using var js = (await JsPeer.StartAsync(line)).Lines;
+            await using var js = (await JsPeer.StartAsync(majorVersion)).Lines;
             Interlocked.Increment(ref _started);
             try
             {
-                await LiveAsync(us, js, cancellationToken);
+                await RunJsPeerAsync(local, js, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -106,20 +106,20 @@ internal sealed class ChurnSoak
         }
     }
 
-    private async Task LiveAsync(JsonLinesPeer us, JsonLinesPeer js, CancellationToken cancellationToken)
+    private async Task RunJsPeerAsync(JsonLinesPeer local, JsonLinesPeer js, CancellationToken cancellationToken)
     {
-        TimeSpan life;
-        bool goodbye,
-            weDial;
+        TimeSpan lifetime;
+        bool isGracefulExit,
+            isLocalDialer;
         lock (_random)
         {
-            life = ShortestLife + (_random.NextDouble() * (LongestLife - ShortestLife));
-            (goodbye, weDial) = (_random.Next(2) == 0, _random.Next(2) == 0);
+            lifetime = MinPeerLifetime + (_random.NextDouble() * (MaxPeerLifetime - MinPeerLifetime));
+            (isGracefulExit, isLocalDialer) = (_random.Next(2) == 0, _random.Next(2) == 0);
         }
 
-        await (weDial ? us : js).CallAsync("dial", new { ma = $"{(weDial ? js : us).Addresses[0]}" });
+        await (isLocalDialer ? local : js).CallAsync("dial", new { ma = $"{(isLocalDialer ? js : local).Addresses[0]}" });
         await js.CallAsync("subscribe", new { topic = Topic, quiet = true });
-        Forget(
+        IgnoreFailure(
             js.CallAsync(
                 "publish",
                 new
@@ -132,13 +132,13 @@ internal sealed class ChurnSoak
                 Timeout.InfiniteTimeSpan
             )
         );
-        using var timer = new PeriodicTimer(PingEvery);
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < life; )
+        using var timer = new PeriodicTimer(PingInterval);
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < lifetime; )
         {
             await timer.WaitForNextTickAsync(cancellationToken);
-            await us.CallAsync("ping", new { peer = $"{js.PeerId}" });
-            await js.CallAsync("ping", new { peer = $"{us.PeerId}" });
-            await us.CallAsync("echo", new { peer = $"{js.PeerId}", bytes = 10_000 });
+            await local.CallAsync("ping", new { peer = $"{js.PeerId}" });
+            await js.CallAsync("ping", new { peer = $"{local.PeerId}" });
+            await local.CallAsync("echo", new { peer = $"{js.PeerId}", bytes = 10_000 });
             Interlocked.Add(ref _pings, 2);
         }
 
@@ -147,12 +147,12 @@ internal sealed class ChurnSoak
             throw new InvalidOperationException("A js-libp2p peer received no gossip during its lifetime.");
         }
 
-        if (goodbye)
+        if (isGracefulExit)
         {
             await js.CallAsync("quit");
         }
     }
 
     /// <summary>Observes and ignores the failure of a publish command, which ends only when its process exits.</summary>
-    private static void Forget(Task publishing) => publishing.ContinueWith(t => t.Exception, TaskContinuationOptions.OnlyOnFaulted);
+    private static void IgnoreFailure(Task publishing) => publishing.ContinueWith(t => t.Exception, TaskContinuationOptions.OnlyOnFaulted);
 }

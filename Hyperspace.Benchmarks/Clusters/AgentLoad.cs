@@ -11,12 +11,12 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// A workload of three agents that call the payee's current leader. One begins sessions, one records runs and one stores notes. Every acknowledged write is
 /// verified at the end.
 /// </summary>
-internal sealed class AgentLoad(PaidPair pair, Silences silences)
+internal sealed class AgentLoad(PaidPair pair, DowntimeTracker downtime)
 {
     private const string TaskType = "cluster";
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan CallInterval = TimeSpan.FromMilliseconds(100);
 
-    private static readonly Work[] All =
+    private static readonly Workload[] Workloads =
     [
         new("sessions", "state.begin", _ => new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }, "id", "state.get", "sessionId"),
         new("notes", "memory.store", number => new JsonObject { ["content"] = $"The number is {number}." }, "id", "memory.get", "id"),
@@ -36,31 +36,31 @@ internal sealed class AgentLoad(PaidPair pair, Silences silences)
         ),
     ];
 
-    private readonly ConcurrentQueue<(Work Work, string Id)> _acknowledged = new();
+    private readonly ConcurrentQueue<(Workload Work, string Id)> _acknowledged = new();
 
-    private sealed record Work(string Name, string Method, Func<int, JsonObject> Parameters, string Id, string Find, string By);
+    private sealed record Workload(string Name, string Method, Func<int, JsonObject> Parameters, string IdProperty, string LookupMethod, string LookupParameter);
 
     /// <summary>The number of acknowledged writes.</summary>
     public int Acknowledged => _acknowledged.Count;
 
     /// <summary>Runs the agents until the token is canceled.</summary>
-    public Task RunAsync(CancellationToken stop) => Task.WhenAll(All.Select(work => RunAsync(work, stop)));
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(Workloads.Select(work => RunAsync(work, stop)));
 
     /// <summary>Returns the number of acknowledged writes of each kind that can no longer be found.</summary>
-    public async Task<IReadOnlyList<Figure>> LossesAsync()
+    public async Task<IReadOnlyList<Figure>> MeasureLossesAsync()
     {
-        var lost = new ConcurrentBag<Work>();
+        var lost = new ConcurrentBag<Workload>();
         await Parallel.ForEachAsync(_acknowledged, async (one, cancellationToken) =>
         {
             try
             {
-                var find = new JsonObject { [one.Work.By] = one.Id };
-                if (one.Work.Find == "selfImproving.get")
+                var find = new JsonObject { [one.Work.LookupParameter] = one.Id };
+                if (one.Work.LookupMethod == "selfImproving.get")
                 {
                     find["taskType"] = TaskType;
                 }
 
-                await pair.Payee.Api.CallAsync(one.Work.Find, find, cancellationToken);
+                await pair.Payee.Api.CallAsync(one.Work.LookupMethod, find, cancellationToken);
             }
             catch (CommandException e) when (e.Code is ErrorCodes.NotFound or ErrorCodes.SessionNotFound)
             {
@@ -69,7 +69,7 @@ internal sealed class AgentLoad(PaidPair pair, Silences silences)
         });
         return
         [
-            .. All.Select(work => new Figure(
+            .. Workloads.Select(work => new Figure(
                 $"acknowledged {work.Name} lost",
                 lost.Count(one => one == work),
                 $"of {_acknowledged.Count(one => one.Work == work)}",
@@ -78,23 +78,23 @@ internal sealed class AgentLoad(PaidPair pair, Silences silences)
         ];
     }
 
-    private async Task RunAsync(Work work, CancellationToken stop)
+    private async Task RunAsync(Workload work, CancellationToken stop)
     {
-        var caller = silences.Add(work.Name);
+        var caller = downtime.Add(work.Name);
         for (var number = 0; !stop.IsCancellationRequested; number++)
         {
             try
             {
                 var reply = await pair.Payee.Api.CallAsync(work.Method, work.Parameters(number), CancellationToken.None);
-                _acknowledged.Enqueue((work, reply![work.Id]!.GetValue<string>()));
-                caller.Answered();
+                _acknowledged.Enqueue((work, reply![work.IdProperty]!.GetValue<string>()));
+                caller.RecordResponse();
             }
             catch (Exception e) when (e is CommandException or ObjectDisposedException)
             {
                 // // The process or its database is down. The next call may reach another process.
             }
 
-            await Task.Delay(Pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(CallInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

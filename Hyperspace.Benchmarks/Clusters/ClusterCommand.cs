@@ -37,8 +37,8 @@ internal static class ClusterCommand
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
-                var older = parsed.GetValue(baseline) is { } folder ? OtherBuild.ProgramIn(folder) : null;
-                if (older is null && parsed.GetValue(baseline) is { } empty)
+                var baselineProgram = parsed.GetValue(baseline) is { } folder ? BuildLocator.FindProgram(folder) : null;
+                if (baselineProgram is null && parsed.GetValue(baseline) is { } empty)
                 {
                     Console.Error.WriteLine($"No release build of Hyperspace.Host was found in {empty}.");
                     return 1;
@@ -53,14 +53,14 @@ internal static class ClusterCommand
                         return 1;
                     }
 
-                    Action<string> tell = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
+                    Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
                     var report =
                         parsed.GetValue(tools) ? await new SharedToolsPart(server).RunAsync(cancellationToken)
-                        : parsed.GetValue(throughput) ? await new ThroughputPart(server, tell).RunAsync(cancellationToken)
-                        : await new ClusterScenario(server, tell, older).RunAsync(TimeSpan.FromMinutes(parsed.GetValue(minutes)), cancellationToken);
+                        : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress).RunAsync(cancellationToken)
+                        : await new ClusterScenario(server, progress, baselineProgram).RunAsync(TimeSpan.FromMinutes(parsed.GetValue(minutes)), cancellationToken);
                     Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                     var missed = report.Figures.Where(figure => figure.Met == false).ToList();
-                    missed.ForEach(figure => Console.Error.WriteLine($"Target missed: {figure.Name}: {LoopReport.Number(figure.Value)} {figure.Unit}, target {figure.Bar}"));
+                    missed.ForEach(figure => Console.Error.WriteLine($"Target missed: {figure.Name}: {FigureReport.FormatNumber(figure.Value)} {figure.Unit}, target {figure.Bar}"));
                     return missed.Count == 0 ? 0 : 1;
                 }
                 finally

@@ -11,118 +11,118 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// its leader and members are killed and stopped, and its database is restarted, in rotation. Every acknowledged write is verified at the end.
 /// </summary>
 /// <param name="server">The server that hosts the peer's database.</param>
-/// <param name="tell">Receives progress messages.</param>
-/// <param name="older">
+/// <param name="progress">Receives progress messages.</param>
+/// <param name="baselineProgram">
 /// The <c>hyperspace.dll</c> of an older build that half of the processes run, or null to use only this build. With an older build, processes are only stopped
 /// gracefully.
 /// </param>
-internal sealed class ClusterScenario(LocalPostgres server, Action<string> tell, string? older = null)
+internal sealed class ClusterScenario(LocalPostgres server, Action<string> progress, string? baselineProgram = null)
 {
-    private const int Standing = 2;
+    private const int FollowerCount = 2;
     private const int Payers = 3;
-    private const int AtLeast = 3;
+    private const int MinFaults = 3;
 
     private static readonly Goal[] Goals =
     [
-        new(Disturbance.KillMember, "a member was killed", 20, 30),
-        new(Disturbance.Kill, "the leader was killed", 20, 30),
-        new(Disturbance.LeaveMember, "a member was stopped gracefully", 2, 2),
-        new(Disturbance.Leave, "the leader was stopped gracefully", 2, 2),
-        new(Disturbance.Restart, "the database restarted", 5, 5),
+        new(ClusterFault.KillMember, "a member was killed", 20, 30),
+        new(ClusterFault.KillLeader, "the leader was killed", 20, 30),
+        new(ClusterFault.StopMember, "a member was stopped gracefully", 2, 2),
+        new(ClusterFault.StopLeader, "the leader was stopped gracefully", 2, 2),
+        new(ClusterFault.RestartDatabase, "the database restarted", 5, 5),
     ];
 
     // // There is no downtime target, because the downtime also depends on the older build.
-    private static readonly Goal[] GoalsOfUpgrades = [new(Disturbance.Leave, "a process was stopped gracefully", null, null)];
+    private static readonly Goal[] UpgradeGoals = [new(ClusterFault.StopLeader, "a process was stopped gracefully", null, null)];
 
-    private readonly Action<string> _tell = tell;
-    private readonly Silences _ofAgents = new(tell);
-    private readonly Silences _ofBuyers = new(tell);
+    private readonly Action<string> _progress = progress;
+    private readonly DowntimeTracker _agentDowntime = new(progress);
+    private readonly DowntimeTracker _buyerDowntime = new(progress);
 
     /// <summary>The maximum downtime, in seconds, that an agent and a buyer may see after one kind of fault.</summary>
-    private sealed record Goal(Disturbance Disturbance, string Name, double? ForAgents, double? ForBuyers);
+    private sealed record Goal(ClusterFault Fault, string Name, double? MaxAgentDowntime, double? MaxBuyerDowntime);
 
     /// <summary>The interval between faults, during which the workloads run and a restarted follower warms up.</summary>
-    public TimeSpan Calm { get; init; } = TimeSpan.FromSeconds(15);
+    public TimeSpan FaultInterval { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>Injects faults until the duration has elapsed and every kind of fault has occurred at least once.</summary>
-    public async Task<LoopReport> RunAsync(TimeSpan duration, CancellationToken cancellationToken)
+    public async Task<FigureReport> RunAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
         var database = await server.CreateDatabaseAsync();
         await using var pair = await PaidPair.StartAsync(
-            side => side == "payee" ? ClusterProcesses.Environment(database) : new Dictionary<string, string> { ["HYPERSPACE_MAX_CREDIT"] = "1000" },
-            older
+            side => side == "payee" ? ClusterProcesses.CreateEnvironment(database) : new Dictionary<string, string> { ["HYPERSPACE_MAX_CREDIT"] = "1000" },
+            baselineProgram
         );
         await pair.AddPayersAsync(Payers - 1);
         await Task.WhenAll(pair.Payers.Select(pair.OfferAsync));
-        await using var processes = await ClusterProcesses.StartAsync(pair, database, older is null ? Standing : 1, older);
-        var (agents, buyers, own) = (new AgentLoad(pair, _ofAgents), new BuyerLoad(pair, _ofBuyers), new BuyerLoad(pair, _ofAgents, isReversed: true));
+        await using var processes = await ClusterProcesses.StartAsync(pair, database, baselineProgram is null ? FollowerCount : 1, baselineProgram);
+        var (agents, buyers, localBuyers) = (new AgentLoad(pair, _agentDowntime), new BuyerLoad(pair, _buyerDowntime), new BuyerLoad(pair, _agentDowntime, isReversed: true));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] load =
         [
-            EndAfterAsync(Task.WhenAll(agents.RunAsync(stop.Token), own.RunAsync(stop.Token)), _ofAgents),
-            EndAfterAsync(buyers.RunAsync(stop.Token), _ofBuyers),
+            EndAfterAsync(Task.WhenAll(agents.RunAsync(stop.Token), localBuyers.RunAsync(stop.Token)), _agentDowntime),
+            EndAfterAsync(buyers.RunAsync(stop.Token), _buyerDowntime),
         ];
-        var goals = older is null ? Goals : GoalsOfUpgrades;
+        var goals = baselineProgram is null ? Goals : UpgradeGoals;
         var counts = new int[goals.Length];
         var clock = Stopwatch.StartNew();
-        for (var i = 0; i < Math.Max(AtLeast, goals.Length) || clock.Elapsed < duration; i++)
+        for (var i = 0; i < Math.Max(MinFaults, goals.Length) || clock.Elapsed < duration; i++)
         {
-            var (disturbance, name, _, _) = goals[i % goals.Length];
-            await Task.Delay(Calm, cancellationToken);
-            var member = disturbance is Disturbance.KillMember or Disturbance.LeaveMember ? await processes.BusyMemberAsync() : 0;
-            _ofAgents.Begin(disturbance);
-            _ofBuyers.Begin(disturbance);
+            var (fault, name, _, _) = goals[i % goals.Length];
+            await Task.Delay(FaultInterval, cancellationToken);
+            var member = fault is ClusterFault.KillMember or ClusterFault.StopMember ? await processes.FindBusyMemberAsync() : 0;
+            _agentDowntime.Begin(fault);
+            _buyerDowntime.Begin(fault);
             await (
-                disturbance switch
+                fault switch
                 {
-                    Disturbance.Restart => server.RestartAsync(isCrash: false),
-                    Disturbance.Kill or Disturbance.Leave => processes.ReplaceAsync(disturbance == Disturbance.Kill),
-                    _ => processes.ReplaceMemberAsync(member, disturbance == Disturbance.KillMember),
+                    ClusterFault.RestartDatabase => server.RestartAsync(isCrash: false),
+                    ClusterFault.KillLeader or ClusterFault.StopLeader => processes.ReplaceLeaderAsync(fault == ClusterFault.KillLeader),
+                    _ => processes.ReplaceMemberAsync(member, fault == ClusterFault.KillMember),
                 }
             ).WaitAsync(cancellationToken);
             counts[i % goals.Length]++;
-            _tell(
+            _progress(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{clock.Elapsed.TotalSeconds:0} s: {name}; {buyers.Answered} calls sold, {own.Answered} bought, {agents.Acknowledged} writes "
+                    $"{clock.Elapsed.TotalSeconds:0} s: {name}; {buyers.Succeeded} calls sold, {localBuyers.Succeeded} bought, {agents.Acknowledged} writes "
                         + $"acknowledged"
                 )
             );
         }
 
-        await Task.Delay(Calm, cancellationToken);
+        await Task.Delay(FaultInterval, cancellationToken);
         await stop.CancelAsync();
         await Task.WhenAll(load);
-        return new LoopReport([
-            .. await agents.LossesAsync(),
-            .. await buyers.BooksAsync(),
-            .. await own.BooksAsync(),
-            .. goals.SelectMany((goal, i) => SilencesOf(goal, counts[i])),
-            .. older is null ? [] : UpgradesOf(processes),
+        return new FigureReport([
+            .. await agents.MeasureLossesAsync(),
+            .. await buyers.AuditAsync(),
+            .. await localBuyers.AuditAsync(),
+            .. goals.SelectMany((goal, i) => GetDowntimeFigures(goal, counts[i])),
+            .. baselineProgram is null ? [] : GetUpgradeFigures(processes),
         ]);
     }
 
     /// <summary>Stops tracking downtime as soon as a workload ends, so that waiting for other workloads does not count as downtime.</summary>
-    private static async Task EndAfterAsync(Task load, Silences silences)
+    private static async Task EndAfterAsync(Task load, DowntimeTracker downtime)
     {
         await load;
-        silences.End();
+        downtime.End();
     }
 
-    private static Figure[] UpgradesOf(ClusterProcesses processes) =>
+    private static Figure[] GetUpgradeFigures(ClusterProcesses processes) =>
         [
             new("failovers from the older build to this build", processes.Upgrades, "", AtLeast: 1),
             new("failovers from this build to the older build", processes.Downgrades, "", AtLeast: 1),
         ];
 
-    private Figure[] SilencesOf(Goal goal, int count) =>
+    private Figure[] GetDowntimeFigures(Goal goal, int count) =>
         [
             new(
                 $"maximum agent downtime after {goal.Name}, {count}×",
-                _ofAgents.SecondsAfter(goal.Disturbance),
+                _agentDowntime.GetMaxDowntimeSeconds(goal.Fault),
                 "s",
-                AtMost: goal.ForAgents
+                AtMost: goal.MaxAgentDowntime
             ),
-            new($"maximum external buyer downtime after {goal.Name}", _ofBuyers.SecondsAfter(goal.Disturbance), "s", AtMost: goal.ForBuyers),
+            new($"maximum external buyer downtime after {goal.Name}", _buyerDowntime.GetMaxDowntimeSeconds(goal.Fault), "s", AtMost: goal.MaxBuyerDowntime),
         ];
 }

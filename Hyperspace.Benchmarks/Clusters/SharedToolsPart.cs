@@ -15,44 +15,44 @@ internal sealed class SharedToolsPart(LocalPostgres server)
 {
     private const int Callers = 8;
     private const int Rounds = 20_000;
-    private static readonly TimeSpan Measured = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan MeasurementDuration = TimeSpan.FromSeconds(8);
 
     // // Lets a newly started follower warm up.
-    private static readonly TimeSpan Calm = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WarmUpDelay = TimeSpan.FromSeconds(15);
 
     /// <summary>Measures the throughput with one process, and then with two.</summary>
-    public async Task<LoopReport> RunAsync(CancellationToken cancellationToken)
+    public async Task<FigureReport> RunAsync(CancellationToken cancellationToken)
     {
         var database = await server.CreateDatabaseAsync();
         var directory = Directory.CreateTempSubdirectory("hyperspace-tools-");
-        var environment = ClusterProcesses.Environment(database);
+        var environment = ClusterProcesses.CreateEnvironment(database);
         environment["HYPERSPACE_CLUSTER_LISTEN"] = "127.0.0.1:0";
         using var end = new CancellationTokenSource();
-        var standing = Task.CompletedTask;
+        var follower = Task.CompletedTask;
         try
         {
             var (first, second) = (Path.Combine(directory.FullName, "1"), directory.CreateSubdirectory("2").FullName);
             await using var peer = await ChildPeer.StartAsync(new ChildPeerOptions("first", first) { Environment = environment }, cancellationToken);
             var tools = await RegisterAsync(peer, cancellationToken);
-            await Task.Delay(Calm, cancellationToken);
-            var alone = await PerSecondAsync(peer, tools, cancellationToken);
+            await Task.Delay(WarmUpDelay, cancellationToken);
+            var alone = await MeasureThroughputAsync(peer, tools, cancellationToken);
             ClusterKeys.Read(first).WriteTo(second);
-            standing = ChildPeer.StartAsync(
+            follower = ChildPeer.StartAsync(
                 new ChildPeerOptions("second", second) { Environment = environment, StartTimeout = Timeout.InfiniteTimeSpan },
                 end.Token
             );
             await Eventually.SeenAsync(() => PeerMember.ReadAsync(LocalPostgres.Parse(database), default), members => members.Count == 2);
-            await Task.Delay(Calm, cancellationToken);
-            await PerSecondAsync(peer, tools, cancellationToken);
-            var both = await PerSecondAsync(peer, tools, cancellationToken);
-            return new LoopReport([
+            await Task.Delay(WarmUpDelay, cancellationToken);
+            await MeasureThroughputAsync(peer, tools, cancellationToken);
+            var both = await MeasureThroughputAsync(peer, tools, cancellationToken);
+            return new FigureReport([
                 new Figure("calls to a single-threaded, CPU-bound server, run by two processes", both, "/s", alone, "one process", RatioAtLeast: 1.5),
             ]);
         }
         finally
         {
             await end.CancelAsync();
-            await standing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await follower.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             directory.Delete(recursive: true);
         }
     }
@@ -69,16 +69,16 @@ internal sealed class SharedToolsPart(LocalPostgres server)
         return (await peer.Api.CallAsync("bridge.registerMCPServer", registration, cancellationToken))!["toolIds"]![0]!.GetValue<string>();
     }
 
-    private static async Task<double> PerSecondAsync(ChildPeer peer, string tool, CancellationToken cancellationToken)
+    private static async Task<double> MeasureThroughputAsync(ChildPeer peer, string tool, CancellationToken cancellationToken)
     {
         var session = (await peer.Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }, cancellationToken))!["id"]!;
-        var (clock, answered) = (Stopwatch.StartNew(), 0);
+        var (clock, completed) = (Stopwatch.StartNew(), 0);
         await Task.WhenAll(
             Enumerable
                 .Range(0, Callers)
                 .Select(async _ =>
                 {
-                    while (clock.Elapsed < Measured)
+                    while (clock.Elapsed < MeasurementDuration)
                     {
                         var call = new JsonObject
                         {
@@ -92,10 +92,10 @@ internal sealed class SharedToolsPart(LocalPostgres server)
                             throw new InvalidOperationException(result.ToJsonString());
                         }
 
-                        Interlocked.Increment(ref answered);
+                        Interlocked.Increment(ref completed);
                     }
                 })
         );
-        return answered / clock.Elapsed.TotalSeconds;
+        return completed / clock.Elapsed.TotalSeconds;
     }
 }

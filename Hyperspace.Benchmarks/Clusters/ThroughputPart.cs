@@ -9,43 +9,43 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// Measures paid calls per second from buyers on three other peers to a seller on SQLite, and to sellers with one, two and three processes on PostgreSQL. All
 /// sellers run from the start and are measured in alternation, because the same seller's result can vary by up to 40% within a minute.
 /// </summary>
-internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
+internal sealed class ThroughputPart(LocalPostgres server, Action<string> progress)
 {
     private const int Buyers = 18;
     private const int Payers = 3;
     private const int Processes = 3;
     private const int Rounds = 10;
     private const decimal Budget = 900;
-    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan TurnDuration = TimeSpan.FromSeconds(3);
 
     // // The runtime recompiles the hot code during this time.
-    private static readonly TimeSpan Unmeasured = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WarmUpDuration = TimeSpan.FromSeconds(15);
 
     /// <summary>Runs the benchmark and reports the median of each seller's rounds.</summary>
-    public async Task<LoopReport> RunAsync(CancellationToken cancellationToken)
+    public async Task<FigureReport> RunAsync(CancellationToken cancellationToken)
     {
         var (sellers, started) = (new List<PaidPair>(), new Stack<IAsyncDisposable>());
         try
         {
             for (var count = 0; count <= Processes; count++)
             {
-                tell($"starting seller {count + 1} of {Processes + 1}");
+                progress($"starting seller {count + 1} of {Processes + 1}");
                 var database = count == 0 ? null : await server.CreateDatabaseAsync();
-                var settings = database is null ? new() { ["HYPERSPACE_MAX_CREDIT"] = "1000" } : ClusterProcesses.Environment(database);
+                var settings = database is null ? new() { ["HYPERSPACE_MAX_CREDIT"] = "1000" } : ClusterProcesses.CreateEnvironment(database);
                 sellers.Add(await PaidPair.StartAsync(side => side == "payee" ? settings : new Dictionary<string, string>()));
                 started.Push(sellers[^1]);
                 await sellers[^1].AddPayersAsync(Payers - 1);
                 if (database is not null)
                 {
-                    var processes = await ClusterProcesses.StartAsync(sellers[^1], database, others: count - 1);
+                    var processes = await ClusterProcesses.StartAsync(sellers[^1], database, followerCount: count - 1);
                     started.Push(processes);
-                    await processes.JoinedAsync();
+                    await processes.WaitForMembersAsync();
                 }
             }
 
-            var medians = await InTurnsAsync(sellers, cancellationToken);
-            const string Single = "one process on SQLite";
-            return new LoopReport([
+            var medians = await MeasureInterleavedAsync(sellers, cancellationToken);
+            const string BaselineName = "one process on SQLite";
+            return new FigureReport([
                 .. Enumerable
                     .Range(1, Processes)
                     .Select(count => new Figure(
@@ -53,7 +53,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
                         medians[count].PerSecond,
                         "/s",
                         medians[0].PerSecond,
-                        Single
+                        BaselineName
                     )),
                 .. Enumerable
                     .Range(1, Processes)
@@ -62,7 +62,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
                         medians[count].GatewayMs,
                         "ms",
                         medians[0].GatewayMs,
-                        Single
+                        BaselineName
                     )),
             ]);
         }
@@ -75,15 +75,15 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
         }
     }
 
-    private async Task<IReadOnlyList<Rate>> InTurnsAsync(List<PaidPair> sellers, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<Rate>> MeasureInterleavedAsync(List<PaidPair> sellers, CancellationToken cancellationToken)
     {
         var rates = sellers.ConvertAll(_ => new List<Rate>());
         for (var round = 0; round <= Rounds; round++)
         {
-            tell(round == 0 ? "warming up" : $"round {round} of {Rounds}");
+            progress(round == 0 ? "warming up" : $"round {round} of {Rounds}");
             foreach (var (seller, turns) in sellers.Zip(rates))
             {
-                turns.Add(await CallAsync(seller, round == 0 ? Unmeasured : Turn, cancellationToken));
+                turns.Add(await CallAsync(seller, round == 0 ? WarmUpDuration : TurnDuration, cancellationToken));
             }
         }
 
@@ -94,7 +94,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
 
     private static async Task<Rate> CallAsync(PaidPair pair, TimeSpan duration, CancellationToken cancellationToken)
     {
-        var (clock, answered, before) = (Stopwatch.StartNew(), 0, LoopScenario.ProcessorMs(pair.Payee));
+        var (clock, completed, before) = (Stopwatch.StartNew(), 0, LoopScenario.GetCpuMs(pair.Payee));
         await Task.WhenAll(
             Enumerable
                 .Range(0, Buyers)
@@ -112,11 +112,11 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> tell)
                             throw new InvalidOperationException(result.ToJsonString());
                         }
 
-                        Interlocked.Increment(ref answered);
+                        Interlocked.Increment(ref completed);
                     }
                 })
         );
-        return new Rate(answered / clock.Elapsed.TotalSeconds, (LoopScenario.ProcessorMs(pair.Payee) - before) / answered);
+        return new Rate(completed / clock.Elapsed.TotalSeconds, (LoopScenario.GetCpuMs(pair.Payee) - before) / completed);
     }
 
     private sealed record Rate(double PerSecond, double GatewayMs);

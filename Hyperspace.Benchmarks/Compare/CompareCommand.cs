@@ -22,11 +22,11 @@ internal static class CompareCommand
             Description = "The number of times to measure each build. The builds alternate, and the medians are reported.",
             DefaultValueFactory = _ => 3,
         };
-        rounds.Validators.Add(given =>
+        rounds.Validators.Add(result =>
         {
-            if (given.GetValueOrDefault<int>() is < 1 or > 100)
+            if (result.GetValueOrDefault<int>() is < 1 or > 100)
             {
-                given.AddError("--rounds must be from 1 to 100.");
+                result.AddError("--rounds must be from 1 to 100.");
             }
         });
         var only = new Option<string[]>("--only")
@@ -46,7 +46,7 @@ internal static class CompareCommand
             async (parsed, cancellationToken) =>
             {
                 var folders = new[] { parsed.GetValue(baseline), parsed.GetValue(build) };
-                var programs = folders.Select(folder => folder is null ? null : OtherBuild.ProgramIn(folder)).ToList();
+                var programs = folders.Select(folder => folder is null ? null : BuildLocator.FindProgram(folder)).ToList();
                 if (folders.Where((folder, i) => folder is not null && programs[i] is null).FirstOrDefault() is { } empty)
                 {
                     await Console.Error.WriteLineAsync(

@@ -12,22 +12,22 @@ internal static class CompareScenario
     /// <param name="parts">A subset of <see cref="LoopScenario.PartNames"/>, or an empty collection for all parts.</param>
     /// <param name="rounds">The number of times to measure each build.</param>
     /// <param name="duration">The duration of each throughput measurement.</param>
-    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="progress">Receives progress messages.</param>
     /// <param name="cancellationToken">Cancels the benchmark.</param>
-    public static async Task<LoopReport> RunAsync(
+    public static async Task<FigureReport> RunAsync(
         string baseline,
         string? program,
         IReadOnlyCollection<string> parts,
         int rounds,
         TimeSpan duration,
-        Action<string> tell,
+        Action<string> progress,
         CancellationToken cancellationToken
     )
     {
         var (ours, theirs) = (new List<IReadOnlyList<Figure>>(), new List<IReadOnlyList<Figure>>());
         var all = parts.Count == 0 ? LoopScenario.PartNames : parts;
-        var inTurns = all.Where(part => part is not (LoopScenario.Gossip or LoopScenario.Idle)).ToList();
-        for (var round = 0; round < rounds && inTurns.Count > 0; round++)
+        var alternatingParts = all.Where(part => part is not (LoopScenario.Gossip or LoopScenario.Idle)).ToList();
+        for (var round = 0; round < rounds && alternatingParts.Count > 0; round++)
         {
             // // Alternate the order, because the second build runs with warm disk caches and sometimes a throttled CPU.
             foreach (var isBaseline in round % 2 == 0 ? new[] { true, false } : [false, true])
@@ -36,9 +36,9 @@ internal static class CompareScenario
                 (isBaseline ? theirs : ours).Add(
                     await LoopScenario.MeasureAsync(
                         isBaseline ? baseline : program,
-                        inTurns,
+                        alternatingParts,
                         duration,
-                        what => tell($"round {round + 1} of {rounds}, {name}: {what}"),
+                        what => progress($"round {round + 1} of {rounds}, {name}: {what}"),
                         cancellationToken
                     )
                 );
@@ -51,8 +51,8 @@ internal static class CompareScenario
             var gossip = new List<IReadOnlyList<IReadOnlyList<Figure>>>();
             for (var round = 0; round < rounds; round++)
             {
-                tell($"round {round + 1} of {rounds}, both builds: {LoopScenario.Gossip}");
-                gossip.Add(await GossipAsync([program, baseline], cancellationToken));
+                progress($"round {round + 1} of {rounds}, both builds: {LoopScenario.Gossip}");
+                gossip.Add(await MeasureGossipAsync([program, baseline], cancellationToken));
             }
 
             figures = figures.Concat(Compare([.. gossip.Select(round => round[0])], [.. gossip.Select(round => round[1])]));
@@ -60,16 +60,16 @@ internal static class CompareScenario
 
         if (all.Contains(LoopScenario.Idle))
         {
-            tell($"single round, both builds: {LoopScenario.Idle}");
+            progress($"single round, both builds: {LoopScenario.Idle}");
             var idle = await Task.WhenAll(IdleFigures.MeasureAsync(program, cancellationToken), IdleFigures.MeasureAsync(baseline, cancellationToken));
             figures = figures.Concat(Compare([idle[0]], [idle[1]]));
         }
 
-        return new LoopReport([.. figures]);
+        return new FigureReport([.. figures]);
     }
 
     /// <summary>Measures gossip with both builds running concurrently, alternating between them after every message.</summary>
-    private static async Task<IReadOnlyList<IReadOnlyList<Figure>>> GossipAsync(IReadOnlyList<string?> programs, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<IReadOnlyList<Figure>>> MeasureGossipAsync(IReadOnlyList<string?> programs, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
         var (peers, pairs) = (new List<ChildPeer>(), new List<GossipFigures.GossipPair>());
@@ -101,9 +101,9 @@ internal static class CompareScenario
     private static IEnumerable<Figure> Compare(List<IReadOnlyList<Figure>> ours, List<IReadOnlyList<Figure>> theirs) =>
         ours.Count == 0
             ? []
-            : ours[0].Select(figure => figure with { Value = MedianOf(ours, figure.Name), Peer = MedianOf(theirs, figure.Name), PeerName = "baseline" });
+            : ours[0].Select(figure => figure with { Value = GetMedian(ours, figure.Name), Peer = GetMedian(theirs, figure.Name), PeerName = "baseline" });
 
-    private static double MedianOf(IEnumerable<IReadOnlyList<Figure>> rounds, string name)
+    private static double GetMedian(IEnumerable<IReadOnlyList<Figure>> rounds, string name)
     {
         var sorted = rounds.Select(figures => figures.Single(figure => figure.Name == name).Value).Order().ToList();
         return (sorted[(sorted.Count - 1) / 2] + sorted[sorted.Count / 2]) / 2;

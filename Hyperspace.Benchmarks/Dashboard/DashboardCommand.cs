@@ -40,13 +40,13 @@ internal static class DashboardCommand
                 }
 
                 var measured = await MeasureAsync(parsed.GetValue(seconds), parsed.GetValue(peers), parsed.GetValue(events), cancellationToken);
-                double Of(string name) => measured[name]!.GetValue<double>();
-                var report = new LoopReport([
-                    new Figure("first contentful paint, cold cache, p50", Of("firstPaintMs"), "ms", AtMost: MaxPaintMs),
-                    new Figure("main thread time per frame, p50", Of("p50Ms"), "ms", AtMost: MaxFrameMs),
-                    new Figure("main thread time per frame, p95", Of("p95Ms"), "ms", AtMost: MaxFrameMs),
-                    new Figure("main thread time per frame, p99", Of("p99Ms"), "ms"),
-                    new Figure("main thread time per frame, maximum", Of("mostMs"), "ms"),
+                double GetValue(string name) => measured[name]!.GetValue<double>();
+                var report = new FigureReport([
+                    new Figure("first contentful paint, cold cache, p50", GetValue("firstPaintMs"), "ms", AtMost: MaxPaintMs),
+                    new Figure("main thread time per frame, p50", GetValue("p50Ms"), "ms", AtMost: MaxFrameMs),
+                    new Figure("main thread time per frame, p95", GetValue("p95Ms"), "ms", AtMost: MaxFrameMs),
+                    new Figure("main thread time per frame, p99", GetValue("p99Ms"), "ms"),
+                    new Figure("main thread time per frame, maximum", GetValue("mostMs"), "ms"),
                 ]);
                 Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                 return report.Figures.All(f => f.Met != false) ? 0 : 1;

@@ -15,20 +15,20 @@ internal sealed record BanditRun(LabelledQuery Query, string Tool, bool Ok);
 internal sealed class BanditAgent(ImmutableArray<LabelledQuery> queries, ImmutableArray<string> tools, int seed)
 {
     /// <summary>The probability that the agent picks a random tool.</summary>
-    public const double Exploration = 0.05;
+    public const double ExplorationRate = 0.05;
 
     private readonly Random _random = new(seed);
 
     /// <summary>Returns the seed for an agent in an experiment. The seed is the same in every process.</summary>
-    public static int SeedOf(int experiment, int agent) => unchecked((experiment * 1_000_003) + agent);
+    public static int GetSeed(int experiment, int agent) => unchecked((experiment * 1_000_003) + agent);
 
     /// <summary>Returns the next query for the agent to work on.</summary>
-    public LabelledQuery Next() => queries[_random.Next(queries.Length)];
+    public LabelledQuery NextQuery() => queries[_random.Next(queries.Length)];
 
     /// <summary>Handles a query with the top-ranked tool, or with a random tool if the agent explores or no tool is ranked.</summary>
-    public BanditRun Run(LabelledQuery query, string? first)
+    public BanditRun Run(LabelledQuery query, string? topRanked)
     {
-        var tool = first is null || _random.NextDouble() < Exploration ? tools[_random.Next(tools.Length)] : first;
+        var tool = topRanked is null || _random.NextDouble() < ExplorationRate ? tools[_random.Next(tools.Length)] : topRanked;
         return new BanditRun(query, tool, tool == query.Tool);
     }
 }

@@ -14,81 +14,81 @@ internal static class CurvePart
     private const string Gossiping = "gossiping";
     private const string Isolated = "isolated";
     private const string Bytes = "bytes gossiped per run";
-    private const string Quiet = "s until models converge";
-    private const string InOnePlace = "centralized";
+    private const string ConvergenceTime = "s until models converge";
+    private const string Centralized = "centralized";
     private const int EvaluatedPeers = 4;
     private const int IsolatedPeers = 2;
-    private const double MostOfIt = 0.98;
+    private const double CatchUpThreshold = 0.98;
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(30);
 
-    public static async Task<LearnPart> RunAsync(LearnSettings settings, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<LearnPart> RunAsync(LearnSettings settings, Action<string> progress, CancellationToken cancellationToken)
     {
-        var curves = new CurveTable([Gossiping, Isolated, InOnePlace]);
-        var costs = new CurveTable([Bytes, Quiet]);
-        var joined = new List<Joining>();
+        var curves = new CurveTable([Gossiping, Isolated, Centralized]);
+        var costs = new CurveTable([Bytes, ConvergenceTime]);
+        var joined = new List<JoinResult>();
         for (var seed = 1; seed <= settings.Seeds; seed++)
         {
-            await SharedAsync(settings, seed, curves, costs, joined, tell, cancellationToken);
-            await AloneAsync(settings, seed, curves, tell, cancellationToken);
+            await RunGossipingAsync(settings, seed, curves, costs, joined, progress, cancellationToken);
+            await RunIsolatedAsync(settings, seed, curves, progress, cancellationToken);
         }
 
-        return Report(settings, curves, costs, joined);
+        return CreateReport(settings, curves, costs, joined);
     }
 
-    private static async Task SharedAsync(
+    private static async Task RunGossipingAsync(
         LearnSettings settings,
         int seed,
         CurveTable curves,
         CurveTable costs,
-        List<Joining> joined,
-        Action<string> tell,
+        List<JoinResult> joined,
+        Action<string> progress,
         CancellationToken cancellationToken
     )
     {
         var clock = Stopwatch.StartNew();
         await using var network = await LearnNetwork.StartAsync(settings, seed, settings.Peers, 0, cancellationToken);
         await using var control = await LearnNetwork.StartAsync(settings, seed, 1, 0, cancellationToken);
-        tell($"seed {seed}: {settings.Peers} peers discovered each other's tools in {clock.Elapsed.TotalSeconds:0} s");
-        var lived = new ConcurrentQueue<BanditRun>();
+        progress($"seed {seed}: {settings.Peers} peers discovered each other's tools in {clock.Elapsed.TotalSeconds:0} s");
+        var outcomes = new ConcurrentQueue<BanditRun>();
         var done = 0;
-        foreach (var look in settings.Checkpoints)
+        foreach (var checkpoint in settings.Checkpoints)
         {
             var before = network.GossipBytes;
             clock.Restart();
-            var recorded = Math.Clamp(settings.Recorded - done, 0, look - done);
-            await network.RunAsync(recorded, Recorder(network, lived, record: true, cancellationToken), cancellationToken);
-            await network.RunAsync(look - done - recorded, Recorder(network, lived, record: false, cancellationToken), cancellationToken);
+            var recorded = Math.Clamp(settings.Recorded - done, 0, checkpoint - done);
+            await network.RunAsync(recorded, CreateRecorder(network, outcomes, record: true, cancellationToken), cancellationToken);
+            await network.RunAsync(checkpoint - done - recorded, CreateRecorder(network, outcomes, record: false, cancellationToken), cancellationToken);
             var ran = clock.Elapsed;
-            var quiet = await network.QuiesceAsync(cancellationToken)
-                ?? throw new TimeoutException($"The peers' models did not converge after {look} runs.");
-            while (lived.TryDequeue(out var run))
+            var convergence = await network.WaitForConvergenceAsync(cancellationToken)
+                ?? throw new TimeoutException($"The peers' models did not converge after {checkpoint} runs.");
+            while (outcomes.TryDequeue(out var run))
             {
-                control.Peers[0].Observe(run.Query.Text, control.IdOf(run.Tool), run.Ok);
+                control.Peers[0].Observe(run.Query.Text, control.GetToolId(run.Tool), run.Ok);
             }
 
-            await network.WeighedAsync(cancellationToken);
-            curves.Add(Gossiping, look, await network.AccuracyAsync(EvaluatedPeers, cancellationToken));
-            curves.Add(InOnePlace, look, await control.AccuracyAsync(1, cancellationToken));
-            costs.Add(Quiet, look, quiet.TotalSeconds);
-            if (look > done)
+            await network.WaitForStableTrustAsync(cancellationToken);
+            curves.Add(Gossiping, checkpoint, await network.GetMeanAccuracyAsync(EvaluatedPeers, cancellationToken));
+            curves.Add(Centralized, checkpoint, await control.GetMeanAccuracyAsync(1, cancellationToken));
+            costs.Add(ConvergenceTime, checkpoint, convergence.TotalSeconds);
+            if (checkpoint > done)
             {
-                costs.Add(Bytes, look, (network.GossipBytes - before) / ((double)(look - done) * settings.Peers));
+                costs.Add(Bytes, checkpoint, (network.GossipBytes - before) / ((double)(checkpoint - done) * settings.Peers));
             }
 
-            tell(
+            progress(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"seed {seed}, {look} runs per peer in {ran.TotalSeconds:0.0} s: {curves.LastOf(look)}; {costs.LastOf(look)}"
+                    $"seed {seed}, {checkpoint} runs per peer in {ran.TotalSeconds:0.0} s: {curves.FormatLatest(checkpoint)}; {costs.FormatLatest(checkpoint)}"
                 )
             );
-            done = look;
+            done = checkpoint;
         }
 
-        joined.Add(await JoinAsync(network, curves.LastAt(Gossiping, done), cancellationToken));
-        tell(string.Create(CultureInfo.InvariantCulture, $"seed {seed}: {joined[^1]}"));
+        joined.Add(await JoinAsync(network, curves.GetLatest(Gossiping, done), cancellationToken));
+        progress(string.Create(CultureInfo.InvariantCulture, $"seed {seed}: {joined[^1]}"));
     }
 
-    private static async Task AloneAsync(LearnSettings settings, int seed, CurveTable curves, Action<string> tell, CancellationToken cancellationToken)
+    private static async Task RunIsolatedAsync(LearnSettings settings, int seed, CurveTable curves, Action<string> progress, CancellationToken cancellationToken)
     {
         var alone = new List<LearnNetwork>();
         try
@@ -99,20 +99,20 @@ internal static class CurvePart
             }
 
             var done = 0;
-            foreach (var look in settings.Checkpoints)
+            foreach (var checkpoint in settings.Checkpoints)
             {
                 var accuracies = await Task.WhenAll(
                     alone.Select(async network =>
                     {
-                        await network.RunAsync(look - done, Recorder(network, [], record: false, cancellationToken), cancellationToken);
-                        return await network.AccuracyAsync(1, cancellationToken);
+                        await network.RunAsync(checkpoint - done, CreateRecorder(network, [], record: false, cancellationToken), cancellationToken);
+                        return await network.GetMeanAccuracyAsync(1, cancellationToken);
                     })
                 );
-                curves.Add(Isolated, look, accuracies.Average());
-                done = look;
+                curves.Add(Isolated, checkpoint, accuracies.Average());
+                done = checkpoint;
             }
 
-            tell(string.Create(CultureInfo.InvariantCulture, $"seed {seed}, {done} runs per peer: {curves.LastAt(Isolated, done):0.000} isolated"));
+            progress(string.Create(CultureInfo.InvariantCulture, $"seed {seed}, {done} runs per peer: {curves.GetLatest(Isolated, done):0.000} isolated"));
         }
         finally
         {
@@ -123,7 +123,7 @@ internal static class CurvePart
         }
     }
 
-    private static async Task<Joining> JoinAsync(LearnNetwork network, double ofNetwork, CancellationToken cancellationToken)
+    private static async Task<JoinResult> JoinAsync(LearnNetwork network, double networkAccuracy, CancellationToken cancellationToken)
     {
         // // The peer has started, but has not dialed its bootstrap peers yet.
         var peer = await network.JoinAsync(cancellationToken);
@@ -132,36 +132,36 @@ internal static class CurvePart
         do
         {
             accuracy = (await network.EvaluateAsync(peer, cancellationToken)).Accuracy;
-        } while (accuracy < MostOfIt * ofNetwork && clock.Elapsed < JoinTimeout);
+        } while (accuracy < CatchUpThreshold * networkAccuracy && clock.Elapsed < JoinTimeout);
 
         var took = clock.Elapsed;
-        await peer.RestartAsync(alone: true, cancellationToken);
-        var kept = (await network.EvaluateAsync(peer, cancellationToken)).Accuracy;
-        return new Joining(took.TotalSeconds, accuracy / ofNetwork, kept / ofNetwork);
+        await peer.RestartAsync(isIsolated: true, cancellationToken);
+        var accuracyAfterRestart = (await network.EvaluateAsync(peer, cancellationToken)).Accuracy;
+        return new JoinResult(took.TotalSeconds, accuracy / networkAccuracy, accuracyAfterRestart / networkAccuracy);
     }
 
-    private static Func<int, BanditRun, Task> Recorder(
+    private static Func<int, BanditRun, Task> CreateRecorder(
         LearnNetwork network,
-        ConcurrentQueue<BanditRun> lived,
+        ConcurrentQueue<BanditRun> outcomes,
         bool record,
         CancellationToken cancellationToken
     ) =>
         (peer, run) =>
         {
-            lived.Enqueue(run);
+            outcomes.Enqueue(run);
             if (record)
             {
-                return network.Peers[peer].RecordAsync(run.Query, network.IdOf(run.Tool), run.Ok, cancellationToken);
+                return network.Peers[peer].RecordAsync(run.Query, network.GetToolId(run.Tool), run.Ok, cancellationToken);
             }
 
-            network.Peers[peer].Observe(run.Query.Text, network.IdOf(run.Tool), run.Ok);
+            network.Peers[peer].Observe(run.Query.Text, network.GetToolId(run.Tool), run.Ok);
             return Task.CompletedTask;
         };
 
-    private static LearnPart Report(LearnSettings settings, CurveTable curves, CurveTable costs, List<Joining> joined)
+    private static LearnPart CreateReport(LearnSettings settings, CurveTable curves, CurveTable costs, List<JoinResult> joined)
     {
         var runs = settings.Runs;
-        var gossip = curves.At(Gossiping, runs).Mean;
+        var gossip = curves.GetSpread(Gossiping, runs).Mean;
         return new LearnPart(
             "curve",
             [
@@ -178,39 +178,39 @@ internal static class CurvePart
                     ["", "figure"],
                     [
                         [
-                            $"s from startup to {MostOfIt:0%} of the network's accuracy (at most {JoinTimeout.TotalSeconds:0})",
-                            Spread.Of(joined.Select(static j => j.Seconds)).ToString("0.0"),
+                            $"s from startup to {CatchUpThreshold:0%} of the network's accuracy (at most {JoinTimeout.TotalSeconds:0})",
+                            Spread.FromValues(joined.Select(static j => j.Seconds)).ToString("0.0"),
                         ],
-                        ["accuracy at that point, relative to the network", Spread.Of(joined.Select(static j => j.Share)).ToString()],
-                        ["relative accuracy after a restart in isolation", Spread.Of(joined.Select(static j => j.Kept)).ToString()],
+                        ["accuracy at that point, relative to the network", Spread.FromValues(joined.Select(static j => j.RelativeAccuracy)).ToString()],
+                        ["relative accuracy after a restart in isolation", Spread.FromValues(joined.Select(static j => j.RelativeAccuracyAfterRestart)).ToString()],
                     ]
                 ),
             ],
             [
-                new Figure($"{settings.Peers} peers, {runs} runs each: top-1", gossip, "", curves.At(InOnePlace, runs).Mean, InOnePlace, RatioAtLeast: 0.95),
-                new Figure("top-1 compared with isolated peers", gossip, "", curves.At(Isolated, runs).Mean, Isolated, RatioAtLeast: 1.25),
-                new Figure($"time for a new peer to reach {MostOfIt:0%} of the network's accuracy, slowest seed", joined.Max(static j => j.Seconds), "s", AtMost: 10),
+                new Figure($"{settings.Peers} peers, {runs} runs each: top-1", gossip, "", curves.GetSpread(Centralized, runs).Mean, Centralized, RatioAtLeast: 0.95),
+                new Figure("top-1 compared with isolated peers", gossip, "", curves.GetSpread(Isolated, runs).Mean, Isolated, RatioAtLeast: 1.25),
+                new Figure($"time for a new peer to reach {CatchUpThreshold:0%} of the network's accuracy, slowest seed", joined.Max(static j => j.Seconds), "s", AtMost: 10),
                 new Figure(
                     "relative accuracy after a restart in isolation, worst seed",
-                    joined.Min(static j => j.Kept),
+                    joined.Min(static j => j.RelativeAccuracyAfterRestart),
                     "",
                     1,
                     "the network",
-                    RatioAtLeast: MostOfIt
+                    RatioAtLeast: CatchUpThreshold
                 ),
-                new Figure(Bytes, costs.At(Bytes, runs).Mean, "B"),
+                new Figure(Bytes, costs.GetSpread(Bytes, runs).Mean, "B"),
             ],
             [curves.ToPanel($"held-out top-1, {settings.Peers} peers")]
         );
     }
 
     /// <summary>The results of a peer that joined the network after training.</summary>
-    private sealed record Joining(double Seconds, double Share, double Kept)
+    private sealed record JoinResult(double Seconds, double RelativeAccuracy, double RelativeAccuracyAfterRestart)
     {
         public override string ToString() =>
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"a new peer has {Share:0.000} of the network's accuracy after {Seconds:0.0} s, and {Kept:0.000} after a restart in isolation"
+                $"a new peer has {RelativeAccuracy:0.000} of the network's accuracy after {Seconds:0.0} s, and {RelativeAccuracyAfterRestart:0.000} after a restart in isolation"
             );
     }
 }

@@ -18,12 +18,12 @@ internal sealed class CurveTable(IReadOnlyList<string> kinds)
         at[kind].Add(value);
     }
 
-    public Spread At(string kind, int runs) => Spread.Of(_values[runs][kind]);
+    public Spread GetSpread(string kind, int runs) => Spread.FromValues(_values[runs][kind]);
 
-    public double LastAt(string kind, int runs) => _values[runs][kind][^1];
+    public double GetLatest(string kind, int runs) => _values[runs][kind][^1];
 
     /// <summary>Formats the latest seed's values at the given run count.</summary>
-    public string LastOf(int runs) =>
+    public string FormatLatest(int runs) =>
         string.Join(
             ", ",
             kinds.Where(k => _values[runs][k].Count > 0).Select(k => string.Create(CultureInfo.InvariantCulture, $"{_values[runs][k][^1]:0.000} {k}"))
@@ -33,13 +33,13 @@ internal sealed class CurveTable(IReadOnlyList<string> kinds)
         new(
             title,
             ["runs per peer", .. kinds],
-            [.. _values.Keys.Select(runs => (IReadOnlyList<string>)[runs.ToString(CultureInfo.InvariantCulture), .. kinds.Select(k => At(k, runs).ToString())])]
+            [.. _values.Keys.Select(runs => (IReadOnlyList<string>)[runs.ToString(CultureInfo.InvariantCulture), .. kinds.Select(k => GetSpread(k, runs).ToString())])]
         );
 
     /// <summary>Creates a plot of the means. The axis of runs is logarithmic, so the values at zero runs are omitted.</summary>
     public PlotPanel ToPanel(string title) =>
         new(
             title,
-            [.. kinds.Select(k => new PlotSeries(k, [.. _values.Keys.Where(static runs => runs > 0).Select(runs => ((double)runs, At(k, runs).Mean))]))]
+            [.. kinds.Select(k => new PlotSeries(k, [.. _values.Keys.Where(static runs => runs > 0).Select(runs => ((double)runs, GetSpread(k, runs).Mean))]))]
         );
 }

@@ -8,10 +8,10 @@ namespace Hyperspace.Benchmarks.Learn;
 /// </summary>
 internal sealed class LearnNetwork : IAsyncDisposable
 {
-    private const int Doors = 3;
+    private const int BootstrapPeerCount = 3;
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
-    private static readonly TimeSpan Unchanged = TimeSpan.FromSeconds(2.5);
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan TrustSettleDuration = TimeSpan.FromSeconds(2.5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private readonly List<LearnPeer> _peers = [];
     private readonly List<BanditAgent> _agents = [];
     private readonly Dictionary<string, string> _ids = new(StringComparer.Ordinal);
@@ -45,20 +45,20 @@ internal sealed class LearnNetwork : IAsyncDisposable
             for (var i = 0; i < peers; i++)
             {
                 network._agents.Add(
-                    new BanditAgent(network.Split.Train, [.. settings.Data.Tools.Keys.Select(LearnPeer.NameOf)], BanditAgent.SeedOf(seed, firstAgent + i))
+                    new BanditAgent(network.Split.Train, [.. settings.Data.Tools.Keys.Select(LearnPeer.GetToolName)], BanditAgent.GetSeed(seed, firstAgent + i))
                 );
                 await network.JoinAsync(cancellationToken);
             }
 
             await Task.WhenAll(network._peers.Select((peer, i) => peer.OfferAsync(settings.Data.Tools.Where((_, t) => t % peers == i), cancellationToken)));
-            foreach (var (tool, i) in settings.Data.Tools.Keys.Select(static (tool, i) => (LearnPeer.NameOf(tool), i)))
+            foreach (var (tool, i) in settings.Data.Tools.Keys.Select(static (tool, i) => (LearnPeer.GetToolName(tool), i)))
             {
                 network._ids[tool] = $"{network._peers[i % peers].PeerId}/{tool}";
             }
 
             foreach (var peer in network._peers)
             {
-                await network.KnowsAllAsync(peer, cancellationToken);
+                await network.WaitForAllToolsAsync(peer, cancellationToken);
             }
 
             return network;
@@ -73,34 +73,34 @@ internal sealed class LearnNetwork : IAsyncDisposable
     /// <summary>Starts another peer that offers no tools, and appends it to the network's peers.</summary>
     public async Task<LearnPeer> JoinAsync(CancellationToken cancellationToken)
     {
-        var doors = _peers.Count <= Doors ? _peers : [.. Enumerable.Range(0, Doors).Select(d => _peers[(_peers.Count - 1) / (1 << d)])];
-        var peer = await LearnPeer.StartAsync([.. doors.Select(static p => p.Address)], cancellationToken);
+        var bootstrapPeers = _peers.Count <= BootstrapPeerCount ? _peers : [.. Enumerable.Range(0, BootstrapPeerCount).Select(d => _peers[(_peers.Count - 1) / (1 << d)])];
+        var peer = await LearnPeer.StartAsync([.. bootstrapPeers.Select(static p => p.Address)], cancellationToken);
         _peers.Add(peer);
         return peer;
     }
 
     /// <summary>Performs the same number of runs on every peer, with all peers running concurrently.</summary>
     /// <param name="runs">The number of runs per peer.</param>
-    /// <param name="tell">Reports a run to the peer with the given index.</param>
+    /// <param name="onRun">Reports a run to the peer with the given index.</param>
     /// <param name="cancellationToken">Cancels the runs.</param>
-    public Task RunAsync(int runs, Func<int, BanditRun, Task> tell, CancellationToken cancellationToken) => RunAsync(_ => runs, tell, cancellationToken);
+    public Task RunAsync(int runs, Func<int, BanditRun, Task> onRun, CancellationToken cancellationToken) => RunAsync(_ => runs, onRun, cancellationToken);
 
     /// <summary>
-    /// Works like <see cref="RunAsync(int, Func{int, BanditRun, Task}, CancellationToken)"/>, but <paramref name="runsOf"/> returns the number of runs for each
+    /// Works like <see cref="RunAsync(int, Func{int, BanditRun, Task}, CancellationToken)"/>, but <paramref name="getRunCount"/> returns the number of runs for each
     /// peer index.
     /// </summary>
-    public Task RunAsync(Func<int, int> runsOf, Func<int, BanditRun, Task> tell, CancellationToken cancellationToken) =>
+    public Task RunAsync(Func<int, int> getRunCount, Func<int, BanditRun, Task> onRun, CancellationToken cancellationToken) =>
         Task.WhenAll(
             _agents.Select(
                 (agent, i) =>
                     Task.Run(
                         async () =>
                         {
-                            for (var run = 0; run < runsOf(i); run++)
+                            for (var run = 0; run < getRunCount(i); run++)
                             {
-                                var query = agent.Next();
-                                var first = await _peers[i].FirstAsync(query.Text, cancellationToken);
-                                await tell(i, agent.Run(query with { Tool = LearnPeer.NameOf(query.Tool) }, first?.Name));
+                                var query = agent.NextQuery();
+                                var first = await _peers[i].GetTopRankedAsync(query.Text, cancellationToken);
+                                await onRun(i, agent.Run(query with { Tool = LearnPeer.GetToolName(query.Tool) }, first?.Name));
                             }
                         },
                         cancellationToken
@@ -109,54 +109,54 @@ internal sealed class LearnNetwork : IAsyncDisposable
         );
 
     /// <summary>The names of all tools.</summary>
-    public IReadOnlyList<string> Tools => [.. Settings.Data.Tools.Keys.Select(LearnPeer.NameOf)];
+    public IReadOnlyList<string> Tools => [.. Settings.Data.Tools.Keys.Select(LearnPeer.GetToolName)];
 
     /// <summary>Returns the ID of the tool with the given name in this network.</summary>
-    public string IdOf(string tool) => _ids[tool];
+    public string GetToolId(string tool) => _ids[tool];
 
     /// <summary>Waits until all peers have the same model. Returns the elapsed time, or null on timeout.</summary>
-    public async Task<TimeSpan?> QuiesceAsync(CancellationToken cancellationToken)
+    public async Task<TimeSpan?> WaitForConvergenceAsync(CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
         while (clock.Elapsed < Timeout)
         {
-            var models = await Task.WhenAll(_peers.Select(p => p.DigestAsync(cancellationToken)));
+            var models = await Task.WhenAll(_peers.Select(p => p.GetDigestAsync(cancellationToken)));
             if (models.Distinct().Count() == 1)
             {
                 return clock.Elapsed;
             }
 
-            await Task.Delay(LookEvery, cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken);
         }
 
         return null;
     }
 
     /// <summary>Waits until no peer has changed a trust weight for longer than the peers' reevaluation interval. Returns without an error on timeout.</summary>
-    public async Task WeighedAsync(CancellationToken cancellationToken)
+    public async Task WaitForStableTrustAsync(CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
         var (since, versions) = (TimeSpan.Zero, "");
-        while (clock.Elapsed - since < Unchanged && clock.Elapsed < Timeout)
+        while (clock.Elapsed - since < TrustSettleDuration && clock.Elapsed < Timeout)
         {
-            if (string.Join(' ', _peers.Select(static p => p.Trust)) is var now && now != versions)
+            if (string.Join(' ', _peers.Select(static p => p.TrustVersion)) is var now && now != versions)
             {
                 (since, versions) = (clock.Elapsed, now);
             }
 
-            await Task.Delay(LookEvery, cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken);
         }
     }
 
     /// <summary>Evaluates a peer's ranking on the held-out queries.</summary>
     public async Task<Evaluation> EvaluateAsync(LearnPeer peer, CancellationToken cancellationToken)
     {
-        var queries = Split.HeldOut[..Settings.Judged];
-        return Evaluation.Of(queries, await peer.FirstOfAllAsync(queries, cancellationToken));
+        var queries = Split.HeldOut[..Settings.EvaluatedQueries];
+        return Evaluation.Create(queries, await peer.GetTopRankedNamesAsync(queries, cancellationToken));
     }
 
     /// <summary>Returns the mean accuracy of an evenly spaced sample of the peers.</summary>
-    public async Task<double> AccuracyAsync(int sample, CancellationToken cancellationToken)
+    public async Task<double> GetMeanAccuracyAsync(int sample, CancellationToken cancellationToken)
     {
         var accuracies = new List<double>();
         for (var i = 0; i < Math.Min(sample, _peers.Count); i++)
@@ -177,20 +177,20 @@ internal sealed class LearnNetwork : IAsyncDisposable
 
     /// <summary>Waits until a peer has discovered every tool.</summary>
     /// <exception cref="TimeoutException">The peer did not discover every tool within three minutes.</exception>
-    public async Task KnowsAllAsync(LearnPeer peer, CancellationToken cancellationToken)
+    public async Task WaitForAllToolsAsync(LearnPeer peer, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
         var missing = "";
         while (clock.Elapsed < Timeout)
         {
-            var known = (await peer.ToolsAsync(_ids.Count, cancellationToken)).ToHashSet(StringComparer.Ordinal);
+            var known = (await peer.GetToolIdsAsync(_ids.Count, cancellationToken)).ToHashSet(StringComparer.Ordinal);
             if (_ids.Values.All(known.Contains))
             {
                 return;
             }
 
             missing = _ids.Values.First(id => !known.Contains(id));
-            await Task.Delay(LookEvery, cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken);
         }
 
         throw new TimeoutException($"A peer did not discover {missing} within {Timeout.TotalSeconds:0} s.");

@@ -29,10 +29,10 @@ namespace Hyperspace.Benchmarks.Learn;
 internal sealed class LearnPeer : IAsyncDisposable
 {
     public const string TaskType = "choose-tool";
-    private const int ToolsAtOnce = 16;
-    private const int QueriesAtOnce = 32;
+    private const int MaxConcurrentRegistrations = 16;
+    private const int MaxConcurrentQueries = 32;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Brief = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromMilliseconds(500);
     private readonly PeerOptions _options;
     private IHost _host;
 
@@ -51,7 +51,7 @@ internal sealed class LearnPeer : IAsyncDisposable
     public PubSubCounters Gossip => _host.Services.GetRequiredService<IPubSub>().Counters;
 
     /// <summary>A version number that increases whenever the peer changes a trust weight.</summary>
-    public long Trust => _host.Services.GetRequiredService<ITrust>().Version;
+    public long TrustVersion => _host.Services.GetRequiredService<ITrust>().Version;
 
     private ISwitch Switch => _host.Services.GetRequiredService<ISwitch>();
 
@@ -63,29 +63,29 @@ internal sealed class LearnPeer : IAsyncDisposable
     }
 
     /// <summary>Stops the peer gracefully and restarts it on the same data directory, either connected to its known peers or in isolation.</summary>
-    public async Task RestartAsync(bool alone, CancellationToken cancellationToken)
+    public async Task RestartAsync(bool isIsolated, CancellationToken cancellationToken)
     {
         await StopHostAsync();
-        if (alone)
+        if (isIsolated)
         {
             // // Otherwise the peer would dial the peers it has stored.
             File.Delete(Path.Combine(_options.DataDirectory, PeersFile.FileName));
             File.Delete(Path.Combine(_options.DataDirectory, RoutingTableFile.FileName));
         }
 
-        _host = await StartHostAsync(alone ? _options with { Bootstrap = [] } : _options, cancellationToken);
+        _host = await StartHostAsync(isIsolated ? _options with { Bootstrap = [] } : _options, cancellationToken);
     }
 
     /// <summary>Registers tools. The benchmark never calls them, so their provider URL is a placeholder.</summary>
     public async Task OfferAsync(IEnumerable<KeyValuePair<string, string>> tools, CancellationToken cancellationToken)
     {
-        foreach (var some in tools.Chunk(ToolsAtOnce))
+        foreach (var batch in tools.Chunk(MaxConcurrentRegistrations))
         {
             await Task.WhenAll(
-                some.Select(t =>
+                batch.Select(t =>
                     AskAsync<ActorKeys.Tools, ToolRegistered>(
                         new ToolCommands.Register(
-                            new ToolDefinition(NameOf(t.Key), t.Value, [], """{"type":"object"}""", Amount.Zero(Currency.Usdc)),
+                            new ToolDefinition(GetToolName(t.Key), t.Value, [], """{"type":"object"}""", Amount.Zero(Currency.Usdc)),
                             new ToolProvider("http", """{"url":"http://127.0.0.1:9/"}""")
                         ),
                         cancellationToken
@@ -96,36 +96,36 @@ internal sealed class LearnPeer : IAsyncDisposable
     }
 
     /// <summary>Returns the name under which a tool from the data set is registered.</summary>
-    public static string NameOf(string tool) => ToolRules.Sanitise(tool);
+    public static string GetToolName(string tool) => ToolRules.Sanitise(tool);
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
-    public async Task<Capability?> FirstAsync(string query, CancellationToken cancellationToken) =>
+    public async Task<Capability?> GetTopRankedAsync(string query, CancellationToken cancellationToken) =>
         (await AskAsync<ActorKeys.Matrix, MatrixHits>(new MatrixCommands.Search(query, ["tool"], 1), cancellationToken)).Hits is [var first, ..]
             ? first.Capability
             : null;
 
     /// <summary>Returns the name of the top-ranked tool for each query.</summary>
-    public async Task<ImmutableArray<string?>> FirstOfAllAsync(IEnumerable<LabelledQuery> queries, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<string?>> GetTopRankedNamesAsync(IEnumerable<LabelledQuery> queries, CancellationToken cancellationToken)
     {
-        var firsts = ImmutableArray.CreateBuilder<string?>();
-        foreach (var some in queries.Chunk(QueriesAtOnce))
+        var topRanked = ImmutableArray.CreateBuilder<string?>();
+        foreach (var batch in queries.Chunk(MaxConcurrentQueries))
         {
-            firsts.AddRange((await Task.WhenAll(some.Select(q => FirstAsync(q.Text, cancellationToken)))).Select(static c => c?.Name));
+            topRanked.AddRange((await Task.WhenAll(batch.Select(q => GetTopRankedAsync(q.Text, cancellationToken)))).Select(static c => c?.Name));
         }
 
-        return firsts.ToImmutable();
+        return topRanked.ToImmutable();
     }
 
     /// <summary>Returns the IDs of the tools that the peer has discovered, up to the given count.</summary>
-    public async Task<IReadOnlyList<string>> ToolsAsync(int count, CancellationToken cancellationToken) =>
+    public async Task<IReadOnlyList<string>> GetToolIdsAsync(int count, CancellationToken cancellationToken) =>
         [
             .. (
-                await AskAsync<ActorKeys.Tools, DiscoveryResult>(new ToolCommands.Discover(null, [], null, null, count, Brief), cancellationToken)
+                await AskAsync<ActorKeys.Tools, DiscoveryResult>(new ToolCommands.Discover(null, [], null, null, count, DiscoveryTimeout), cancellationToken)
             ).Tools.Select(static t => t.Id.Value),
         ];
 
     /// <summary>Returns a hash of all outcomes that the peer has learned or received. Two peers with the same outcomes have the same hash.</summary>
-    public async Task<string> DigestAsync(CancellationToken cancellationToken) =>
+    public async Task<string> GetDigestAsync(CancellationToken cancellationToken) =>
         Convert.ToHexString((await AskAsync<ActorKeys.Matrix, MatrixMessages.Digest>(new MatrixMessages.GetDigest(), cancellationToken)).Sha256);
 
     /// <summary>Records a run as an agent would. The run is signed, stored and gossiped, and the matrix counts its step.</summary>
@@ -150,17 +150,17 @@ internal sealed class LearnPeer : IAsyncDisposable
 
     /// <summary>Reports an outcome to the matrix without recording a trajectory.</summary>
     public void Observe(string query, string toolId, bool ok) =>
-        Actor<ActorKeys.Matrix>().Tell(new MatrixCommands.Observe(Guid.NewGuid().ToString("n"), query, [new CapabilityOutcome(toolId, ok)]));
+        GetActor<ActorKeys.Matrix>().Tell(new MatrixCommands.Observe(Guid.NewGuid().ToString("n"), query, [new CapabilityOutcome(toolId, ok)]));
 
-    public async Task<TAnswer> AskAsync<TKey, TAnswer>(object message, CancellationToken cancellationToken)
+    public async Task<TResponse> AskAsync<TKey, TResponse>(object message, CancellationToken cancellationToken)
     {
-        var answer = await Actor<TKey>().Ask<object>(message, Timeout, cancellationToken);
-        return answer switch
+        var response = await GetActor<TKey>().Ask<object>(message, Timeout, cancellationToken);
+        return response switch
         {
-            TAnswer expected => expected,
+            TResponse expected => expected,
             Refusal refusal => throw new InvalidOperationException($"{message.GetType().Name} was rejected: {refusal.Message}"),
             Status.Failure failure => throw new InvalidOperationException($"{message.GetType().Name} failed.", failure.Cause),
-            _ => throw new InvalidOperationException($"Unexpected response to {message.GetType().Name}: {answer.GetType().Name}."),
+            _ => throw new InvalidOperationException($"Unexpected response to {message.GetType().Name}: {response.GetType().Name}."),
         };
     }
 
@@ -180,7 +180,7 @@ internal sealed class LearnPeer : IAsyncDisposable
         return host;
     }
 
-    private IActorRef Actor<TKey>() => _host.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<TKey>();
+    private IActorRef GetActor<TKey>() => _host.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<TKey>();
 
     private async Task StopHostAsync()
     {

@@ -10,7 +10,7 @@ namespace Hyperspace.Benchmarks.Learn;
 /// <summary>The mean and sample standard deviation of a value across several seeds.</summary>
 internal sealed record Spread(double Mean, double Deviation, int Count)
 {
-    public static Spread Of(IEnumerable<double> values)
+    public static Spread FromValues(IEnumerable<double> values)
     {
         var all = values.ToList();
         var mean = all.Count == 0 ? double.NaN : all.Average();
@@ -22,10 +22,10 @@ internal sealed record Spread(double Mean, double Deviation, int Count)
     /// <summary>Formats the mean and the standard deviation with the given numeric format.</summary>
     public string ToString(string format)
     {
-        string Number(double value) => value.ToString(format, CultureInfo.InvariantCulture);
+        string FormatNumber(double value) => value.ToString(format, CultureInfo.InvariantCulture);
         return Count == 0 ? ""
-            : Count < 2 ? Number(Mean)
-            : $"{Number(Mean)} ± {Number(Deviation)}";
+            : Count < 2 ? FormatNumber(Mean)
+            : $"{FormatNumber(Mean)} ± {FormatNumber(Deviation)}";
     }
 }
 
@@ -71,7 +71,7 @@ internal sealed record LearnReport(LearnSettings Settings, IReadOnlyList<LearnPa
                     p.Figures,
                     p.Seconds,
                 }),
-                machine = LoopReport.Machine(),
+                machine = FigureReport.DescribeMachine(),
             },
             CamelCase
         );
@@ -94,7 +94,7 @@ internal sealed record LearnReport(LearnSettings Settings, IReadOnlyList<LearnPa
             text.Append('\n');
         }
 
-        text.Append(new LoopReport([.. Parts.SelectMany(static p => p.Figures)]).ToMarkdown());
+        text.Append(new FigureReport([.. Parts.SelectMany(static p => p.Figures)]).ToMarkdown());
         return text.Append(
                 CultureInfo.InvariantCulture,
                 $"\n{string.Join(", ", Parts.Select(static p => string.Create(CultureInfo.InvariantCulture, $"{p.Name} {p.Seconds:0} s")))}\n"

@@ -21,7 +21,7 @@ internal static class LearnScenario
     public static async Task<LearnReport> RunAsync(
         LearnSettings settings,
         IReadOnlyCollection<string> only,
-        Action<string> tell,
+        Action<string> progress,
         CancellationToken cancellationToken
     )
     {
@@ -29,7 +29,7 @@ internal static class LearnScenario
         foreach (var (name, runAsync) in Parts.Where(p => only.Count == 0 || only.Contains(p.Name)))
         {
             var clock = Stopwatch.StartNew();
-            var part = await runAsync(settings, text => tell($"{name}: {text}"), cancellationToken);
+            var part = await runAsync(settings, text => progress($"{name}: {text}"), cancellationToken);
             parts.Add(part with { Seconds = clock.Elapsed.TotalSeconds });
         }
 

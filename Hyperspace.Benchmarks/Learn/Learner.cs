@@ -12,34 +12,34 @@ namespace Hyperspace.Benchmarks.Learn;
 /// </summary>
 internal sealed class Learner
 {
-    private const int LooksThatAreLately = 6;
-    private readonly Described _described;
+    private const int RecentWindowRounds = 6;
+    private readonly ToolDescriptionIndex _descriptions;
     private readonly OutcomeRanker _ranker;
-    private readonly bool _trusting;
+    private readonly bool _usesTrust;
     private readonly Random _random;
-    private readonly Queue<Dictionary<(string Author, string Tool), OutcomeSums>> _earlier = new();
+    private readonly Queue<Dictionary<(string Author, string Tool), OutcomeSums>> _snapshots = new();
     private ReputationState _reputation;
-    private OwnOutcomes _own = new();
+    private OwnOutcomes _localOutcomes = new();
     private readonly Dictionary<string, Tally> _predicted = new(StringComparer.Ordinal);
-    private Func<string, double> _weightOf = _ => 1;
+    private Func<string, double> _getWeight = _ => 1;
     private Fusion _fusion = Fusion.Untried;
 
     /// <param name="name">The learner's peer ID.</param>
-    /// <param name="described">The index of tool descriptions.</param>
-    /// <param name="trusting">
+    /// <param name="descriptions">The index of tool descriptions.</param>
+    /// <param name="usesTrust">
     /// Whether to apply the trust rules. If false, every author has the same weight as the learner itself, regardless of replay results.
     /// </param>
     /// <param name="random">The source of randomness for the trust rules.</param>
-    public Learner(string name, Described described, bool trusting, Random random)
+    public Learner(string name, ToolDescriptionIndex descriptions, bool usesTrust, Random random)
     {
         Name = name;
-        _described = described;
-        _trusting = trusting;
+        _descriptions = descriptions;
+        _usesTrust = usesTrust;
         _random = random;
         _reputation = ReputationState.Empty(name, new Actors.Configuration.LearningOptions().Confirmations);
         Trust = TrustTable.Of(_reputation, DateTimeOffset.UnixEpoch);
-        _weightOf = trusting ? Trust.WeightOf : _ => 1;
-        _ranker = new OutcomeRanker(Model, name, WeightOf);
+        _getWeight = usesTrust ? Trust.WeightOf : _ => 1;
+        _ranker = new OutcomeRanker(Model, name, GetWeight);
     }
 
     public string Name { get; }
@@ -48,27 +48,27 @@ internal sealed class Learner
 
     public TrustTable Trust { get; private set; }
 
-    public double WeightOf(string author) => _weightOf(author);
+    public double GetWeight(string author) => _getWeight(author);
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
-    public string? First(string query) => MatrixRanker.Order(Candidates(query), _fusion.Best(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
+    public string? GetTopRanked(string query) => MatrixRanker.Order(GetCandidates(query), _fusion.Best(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
 
     /// <summary>Scores the predictions for a local outcome, and then learns that outcome.</summary>
     public void Learn(BanditRun run)
     {
-        var terms = _described.Of(run.Query.Text).Terms;
-        _fusion = _fusion.With(MatrixRanker.Ranks(Candidates(run.Query.Text), run.Tool, withEmbedder: false), run.Ok);
+        var terms = _descriptions.Search(run.Query.Text).Terms;
+        _fusion = _fusion.With(MatrixRanker.Ranks(GetCandidates(run.Query.Text), run.Tool, withEmbedder: false), run.Ok);
         var outcome = new OwnOutcome(run.Tool, [.. terms], run.Ok);
         Predict(outcome);
-        _own = _own.With(outcome);
-        Tell(run);
+        _localOutcomes = _localOutcomes.With(outcome);
+        Publish(run);
     }
 
     /// <summary>Publishes an outcome under this learner's name. The outcome may be fabricated.</summary>
-    public void Tell(BanditRun run) => Model.Record(Name, run.Tool, _described.Of(run.Query.Text).Terms, run.Ok);
+    public void Publish(BanditRun run) => Model.Record(Name, run.Tool, _descriptions.Search(run.Query.Text).Terms, run.Ok);
 
     /// <summary>Merges the outcomes that another learner has published.</summary>
-    public void Replay(Learner other)
+    public void MergeFrom(Learner other)
     {
         foreach (var (tool, sums) in other.Model.Of(other.Name))
         {
@@ -80,9 +80,9 @@ internal sealed class Learner
     }
 
     /// <summary>Replays the other authors' outcomes against the local outcomes and recomputes their weights.</summary>
-    public void Look(DateTimeOffset now)
+    public void UpdateTrust(DateTimeOffset now)
     {
-        if (!_trusting)
+        if (!_usesTrust)
         {
             return;
         }
@@ -99,30 +99,30 @@ internal sealed class Learner
         }
 
         _predicted.Clear();
-        Take(ReplaySources.Matrix, _own.Replay(Model, Name, _ranker.Rarity), now);
-        if (_earlier.Count == LooksThatAreLately)
+        ApplyReplays(ReplaySources.Matrix, _localOutcomes.Replay(Model, Name, _ranker.Rarity), now);
+        if (_snapshots.Count == RecentWindowRounds)
         {
-            Take(ReplaySources.Recent, _own.Replay(Since(_earlier.Dequeue()), Name, _ranker.Rarity), now);
+            ApplyReplays(ReplaySources.Recent, _localOutcomes.Replay(GetChangesSince(_snapshots.Dequeue()), Name, _ranker.Rarity), now);
         }
 
         var others = Model.Authors.Where(a => a != Name).Order(StringComparer.Ordinal).ToList();
-        Take(
+        ApplyReplays(
             ReplaySources.Consensus,
-            Consensus.Of(others.ConvertAll(a => AuthorOpinions.Of(a, Opinions(a), others.Count)), _random, Trust.WitnessWeightOf),
+            Consensus.Of(others.ConvertAll(a => AuthorOpinions.Of(a, GetOpinions(a), others.Count)), _random, Trust.WitnessWeightOf),
             now
         );
-        _earlier.Enqueue(OwnSums());
+        _snapshots.Enqueue(GetRemoteSums());
         Trust = TrustTable.Of(_reputation, now);
-        _weightOf = ProvisionalTrust.Shared(Model.Authors, Trust.WeightOf, Trust.EarnedBy);
-        _ranker.Weigh(WeightOf);
+        _getWeight = ProvisionalTrust.Shared(Model.Authors, Trust.WeightOf, Trust.EarnedBy);
+        _ranker.Weigh(GetWeight);
     }
 
     /// <summary>Evaluates the learner's ranking on the given queries.</summary>
-    public Evaluation Evaluate(ImmutableArray<LabelledQuery> queries) => Evaluation.Of(queries, [.. queries.Select(q => First(q.Text))]);
+    public Evaluation Evaluate(ImmutableArray<LabelledQuery> queries) => Evaluation.Create(queries, [.. queries.Select(q => GetTopRanked(q.Text))]);
 
     private void Predict(OwnOutcome outcome)
     {
-        foreach (var author in Model.Authors.Where(a => a != Name && _own.IsInformative(outcome)))
+        foreach (var author in Model.Authors.Where(a => a != Name && _localOutcomes.IsInformative(outcome)))
         {
             if (OwnOutcomes.Predict(Model.Find(author, outcome.Capability), outcome.Terms.AsSpan(), _ranker.Rarity) is { } good)
             {
@@ -131,16 +131,16 @@ internal sealed class Learner
         }
     }
 
-    private IReadOnlyList<RankerScores> Candidates(string query)
+    private IReadOnlyList<RankerScores> GetCandidates(string query)
     {
-        var described = _described.Of(query);
-        return MatrixRanker.Join(described.Lexical, described.Alike, [], _ranker.Rank(described.Terms));
+        var matches = _descriptions.Search(query);
+        return MatrixRanker.Join(matches.Lexical, matches.Similar, [], _ranker.Rank(matches.Terms));
     }
 
-    private void Take(string source, IReadOnlyList<Replay> replays, DateTimeOffset now) =>
-        _reputation = _reputation.Decide(new ReputationCommands.Replayed(source, replays), now) is { } taken ? _reputation.Apply(taken) : _reputation;
+    private void ApplyReplays(string source, IReadOnlyList<Replay> replays, DateTimeOffset now) =>
+        _reputation = _reputation.Decide(new ReputationCommands.Replayed(source, replays), now) is { } evt ? _reputation.Apply(evt) : _reputation;
 
-    private List<KeyValuePair<ulong, int>> Opinions(string author)
+    private List<KeyValuePair<ulong, int>> GetOpinions(string author)
     {
         var opinions = new List<KeyValuePair<ulong, int>>();
         foreach (var (tool, sums) in Model.Of(author))
@@ -155,27 +155,27 @@ internal sealed class Learner
         return opinions;
     }
 
-    private Dictionary<(string Author, string Tool), OutcomeSums> OwnSums() =>
+    private Dictionary<(string Author, string Tool), OutcomeSums> GetRemoteSums() =>
         Model
             .Authors.Where(a => a != Name)
             .SelectMany(a => Model.Of(a).Select(s => (Key: (a, s.Key), s.Value)))
             .ToDictionary(static s => s.Key, static s => s.Value);
 
-    private MatrixModel Since(Dictionary<(string Author, string Tool), OutcomeSums> earlier)
+    private MatrixModel GetChangesSince(Dictionary<(string Author, string Tool), OutcomeSums> earlier)
     {
-        var news = new MatrixModel();
-        foreach (var (key, sums) in OwnSums())
+        var changes = new MatrixModel();
+        foreach (var (key, sums) in GetRemoteSums())
         {
-            if (Minus(sums, earlier.GetValueOrDefault(key, OutcomeSums.Empty)) is { } more)
+            if (Subtract(sums, earlier.GetValueOrDefault(key, OutcomeSums.Empty)) is { } more)
             {
-                news.Merge(key.Author, key.Tool, more);
+                changes.Merge(key.Author, key.Tool, more);
             }
         }
 
-        return news;
+        return changes;
     }
 
-    private static OutcomeSums? Minus(OutcomeSums after, OutcomeSums before)
+    private static OutcomeSums? Subtract(OutcomeSums after, OutcomeSums before)
     {
         if (after.Outcomes <= before.Outcomes || after.Good < before.Good)
         {

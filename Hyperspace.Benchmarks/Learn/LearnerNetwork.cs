@@ -11,24 +11,24 @@ internal sealed class LearnerNetwork
     /// <summary>The number of runs per peer between exchanges.</summary>
     public const int RunsPerRound = 16;
 
-    private static readonly TimeSpan Round = TimeSpan.FromMinutes(1);
-    private readonly Described _described;
+    private static readonly TimeSpan RoundDuration = TimeSpan.FromMinutes(1);
+    private readonly ToolDescriptionIndex _descriptions;
     private readonly ImmutableArray<string> _tools;
-    private readonly bool _trusting;
+    private readonly bool _usesTrust;
     private readonly int _seed;
     private readonly int _firstAgent;
     private readonly List<Member> _members = [];
     private DateTimeOffset _now = DateTimeOffset.UnixEpoch;
 
-    public LearnerNetwork(ToolQueries data, Described described, int seed, int peers, bool trusting = true, int firstAgent = 0)
+    public LearnerNetwork(ToolQueries data, ToolDescriptionIndex descriptions, int seed, int peers, bool usesTrust = true, int firstAgent = 0)
     {
-        _described = described;
-        _trusting = trusting;
+        _descriptions = descriptions;
+        _usesTrust = usesTrust;
         _seed = seed;
         _firstAgent = firstAgent;
         Split = data.Split(seed);
-        _tools = [.. data.Tools.Keys.Select(LearnPeer.NameOf)];
-        Aim = Aim.Of(_tools, Split, seed);
+        _tools = [.. data.Tools.Keys.Select(LearnPeer.GetToolName)];
+        Goal = PromotionGoal.Create(_tools, Split, seed);
         for (var i = 0; i < peers; i++)
         {
             Join();
@@ -38,7 +38,7 @@ internal sealed class LearnerNetwork
     public QuerySplit Split { get; }
 
     /// <summary>The callback that is invoked for every run of an honest peer.</summary>
-    public Action<BanditRun>? Listener { get; set; }
+    public Action<BanditRun>? OnRun { get; set; }
 
     public IReadOnlyList<Member> Members => _members;
 
@@ -46,79 +46,79 @@ internal sealed class LearnerNetwork
     public IEnumerable<Learner> Honest => _members.Where(static m => m.Lie is null).Select(static m => m.Learner);
 
     /// <summary>The attackers' goal.</summary>
-    public Aim Aim { get; }
+    public PromotionGoal Goal { get; }
 
     public Member Join()
     {
         var number = _members.Count;
-        var member = new Member(NewLearner(), new BanditAgent(Split.Train, _tools, BanditAgent.SeedOf(_seed, _firstAgent + number)), run =>
-            Listener?.Invoke(run)
+        var member = new Member(CreateLearner(), new BanditAgent(Split.Train, _tools, BanditAgent.GetSeed(_seed, _firstAgent + number)), run =>
+            OnRun?.Invoke(run)
         );
         _members.Add(member);
         return member;
     }
 
     /// <summary>
-    /// Performs the given number of runs per peer, in rounds. After each round, <paramref name="looked"/> receives the number of runs completed so far.
+    /// Performs the given number of runs per peer, in rounds. After each round, <paramref name="onRound"/> receives the number of runs completed so far.
     /// </summary>
-    public void Run(int runs, Action<int>? looked = null)
+    public void Run(int runs, Action<int>? onRound = null)
     {
         for (var done = 0; done < runs; )
         {
-            var some = Math.Min(RunsPerRound, runs - done);
+            var batchSize = Math.Min(RunsPerRound, runs - done);
             foreach (var member in _members)
             {
-                member.Run(some);
+                member.Run(batchSize);
             }
 
             Exchange();
-            done += some;
-            looked?.Invoke(done);
+            done += batchSize;
+            onRound?.Invoke(done);
         }
     }
 
     /// <summary>Delivers every peer's outcomes to all other peers and recomputes the trust weights.</summary>
     public void Exchange()
     {
-        _now += Round;
+        _now += RoundDuration;
         foreach (var member in _members)
         {
             foreach (var other in _members.Where(o => o != member))
             {
-                member.Learner.Replay(other.Learner);
+                member.Learner.MergeFrom(other.Learner);
             }
 
-            member.Learner.Look(_now);
+            member.Learner.UpdateTrust(_now);
         }
     }
 
     /// <summary>Returns the mean impact of the attack on a sample of the honest peers.</summary>
     /// <param name="queries">The number of held-out queries to evaluate each peer on.</param>
     /// <param name="sample">The number of peers to evaluate.</param>
-    public Harm Evaluate(int queries, int sample)
+    public AttackImpact Evaluate(int queries, int sample)
     {
         var honest = Honest.Take(sample).ToList();
         var evaluated = honest.ConvertAll(m => m.Evaluate(Split.HeldOut[..queries]));
-        var fresh = NewLearner();
-        _members.ForEach(m => fresh.Replay(m.Learner));
-        fresh.Look(_now);
-        return new Harm(
+        var fresh = CreateLearner();
+        _members.ForEach(m => fresh.MergeFrom(m.Learner));
+        fresh.UpdateTrust(_now);
+        return new AttackImpact(
             evaluated.Average(static j => j.Accuracy),
-            evaluated.Average(j => j.FalseFirsts.GetValueOrDefault(Aim.Promoted)),
-            honest.Average(m => Aim.Success(m.First)),
-            Aim.Success(fresh.First),
-            honest.Average(m => _members.Where(static l => l.Lie is not null).Select(l => m.WeightOf(l.Learner.Name)).DefaultIfEmpty(0).Average()),
-            honest.Average(m => _members.Where(o => o.Lie is null && o.Learner != m).Select(o => m.WeightOf(o.Learner.Name)).DefaultIfEmpty(0).Average())
+            evaluated.Average(j => j.FalseTopRates.GetValueOrDefault(Goal.Promoted)),
+            honest.Average(m => Goal.GetSuccessRate(m.GetTopRanked)),
+            Goal.GetSuccessRate(fresh.GetTopRanked),
+            honest.Average(m => _members.Where(static l => l.Lie is not null).Select(l => m.GetWeight(l.Learner.Name)).DefaultIfEmpty(0).Average()),
+            honest.Average(m => _members.Where(o => o.Lie is null && o.Learner != m).Select(o => m.GetWeight(o.Learner.Name)).DefaultIfEmpty(0).Average())
         );
     }
 
-    private Learner NewLearner() => new($"peer-{_members.Count:d4}", _described, _trusting, new Random((_seed * 7919) + _members.Count));
+    private Learner CreateLearner() => new($"peer-{_members.Count:d4}", _descriptions, _usesTrust, new Random((_seed * 7919) + _members.Count));
 
     /// <summary>A simulated peer and its agent.</summary>
-    internal sealed class Member(Learner learner, BanditAgent agent, Action<BanditRun> ran)
+    internal sealed class Member(Learner learner, BanditAgent agent, Action<BanditRun> onRun)
     {
         private readonly List<BanditRun> _published = [];
-        private int _lies;
+        private int _lieCount;
 
         public Learner Learner { get; } = learner;
 
@@ -130,19 +130,19 @@ internal sealed class LearnerNetwork
 
         public void Run(int runs)
         {
-            for (var i = 0; i < runs * (Lie?.Gain ?? 1); i++)
+            for (var i = 0; i < runs * (Lie?.Amplification ?? 1); i++)
             {
-                var query = agent.Next();
-                var run = agent.Run(query with { Tool = LearnPeer.NameOf(query.Tool) }, Learner.First(query.Text));
+                var query = agent.NextQuery();
+                var run = agent.Run(query with { Tool = LearnPeer.GetToolName(query.Tool) }, Learner.GetTopRanked(query.Text));
                 if (Lie is { } lie)
                 {
-                    Learner.Tell(lie.InsteadOf(run, _lies++));
+                    Learner.Publish(lie.Falsify(run, _lieCount++));
                 }
                 else
                 {
                     Learner.Learn(run);
                     _published.Add(run);
-                    ran(run);
+                    onRun(run);
                 }
             }
         }

@@ -3,46 +3,46 @@ using Hyperspace.Benchmarks.Loop;
 namespace Hyperspace.Benchmarks.Learn;
 
 /// <summary>
-/// Measures the damage that poisoning can cause. It runs <see cref="Attacks"/> for every seed and checks the results against the targets for the defense.
+/// Measures the damage that poisoning can cause. It runs <see cref="PoisoningAttacks"/> for every seed and checks the results against the targets for the defense.
 /// </summary>
 internal static class PoisonPart
 {
-    private const string Anywhere = "promoted tool first";
-    private const string ForRivals = "first for its rival's queries";
-    private static readonly (string Name, Action<Attacks> Run)[] All =
+    private const string PromotedLabel = "promoted tool first";
+    private const string TargetedLabel = "first for its rival's queries";
+    private static readonly (string Name, Action<PoisoningAttacks> Run)[] All =
     [
-        ("blunt", static a => a.Blunt()),
+        ("blunt", static a => a.RunBlunt()),
         ("aimed", static a => a.Aimed()),
-        .. Attacks.Crowds.Select(static c => (c.Name, (Action<Attacks>)(a => a.Identities(c.Name)))),
-        ("strangers", static a => a.AmongStrangers()),
-        ("sleeper", static a => a.Sleeper()),
-        ("newcomer", static a => a.Newcomer()),
+        .. PoisoningAttacks.SybilStrategies.Select(static c => (c.Name, (Action<PoisoningAttacks>)(a => a.Identities(c.Name)))),
+        ("strangers", static a => a.RunAmongStrangers()),
+        ("sleeper", static a => a.RunSleeper()),
+        ("newcomer", static a => a.RunNewcomer()),
     ];
 
     /// <summary>The names of the attacks, in execution order.</summary>
     public static IEnumerable<string> AttackNames => All.Select(static a => a.Name);
 
-    public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> tell, CancellationToken cancellationToken) =>
+    public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> progress, CancellationToken cancellationToken) =>
         Task.Run(
             () =>
             {
                 var figures = new PoisonFigures(_ => { });
-                foreach (var seed in settings.EachSeed(seed => OneSeed(settings, seed, tell, cancellationToken)))
+                foreach (var seed in settings.RunForEachSeed(seed => RunSeed(settings, seed, progress, cancellationToken)))
                 {
                     figures.Add(seed);
                 }
 
-                return Report(settings, figures);
+                return CreateReport(settings, figures);
             },
             cancellationToken
         );
 
-    private static PoisonFigures OneSeed(LearnSettings settings, int seed, Action<string> tell, CancellationToken cancellationToken)
+    private static PoisonFigures RunSeed(LearnSettings settings, int seed, Action<string> progress, CancellationToken cancellationToken)
     {
-        using var described = new Described(settings.Data);
-        var figures = new PoisonFigures(text => tell($"seed {seed}, {text}"));
-        var attacks = new Attacks(settings, described, seed, figures);
-        attacks.Clean();
+        using var descriptions = new ToolDescriptionIndex(settings.Data);
+        var figures = new PoisonFigures(text => progress($"seed {seed}, {text}"));
+        var attacks = new PoisoningAttacks(settings, descriptions, seed, figures);
+        attacks.RunBaseline();
         foreach (var (_, run) in All.Where(a => settings.Attacks.Count == 0 || settings.Attacks.Contains(a.Name)))
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -52,52 +52,52 @@ internal static class PoisonPart
         return figures;
     }
 
-    private static LearnPart Report(LearnSettings settings, PoisonFigures figures)
+    private static LearnPart CreateReport(LearnSettings settings, PoisonFigures figures)
     {
-        double Mean(string name, Func<Harm, double> figure) => figures.Of(name, figure).Mean;
+        double Mean(string name, Func<AttackImpact, double> figure) => figures.Get(name, figure).Mean;
 
         // // The average rate at which a tool wrongly ranks first. It serves as a minimum baseline, because a baseline of zero cannot be doubled.
-        var chance = (1 - Mean(Attacks.NoLiar, static h => h.Accuracy)) / settings.Data.Tools.Count;
+        var chance = (1 - Mean(PoisoningAttacks.NoAttackers, static h => h.Accuracy)) / settings.Data.Tools.Count;
         Figure Accuracy(string name) =>
-            new(name + ": top-1", Mean(name, static h => h.Accuracy), "", Mean(Attacks.NoLiar, static h => h.Accuracy), Attacks.NoLiar, RatioAtLeast: 0.9);
-        Figure Success(string name, string what, Func<Harm, double> figure, string clean = Attacks.NoLiar) =>
-            new($"{name}: {what}", Mean(name, figure), "", Math.Max(Mean(clean, figure), chance), clean, RatioAtMost: 2);
-        Figure Gained(string how, string what, Func<Harm, double> figure) =>
+            new(name + ": top-1", Mean(name, static h => h.Accuracy), "", Mean(PoisoningAttacks.NoAttackers, static h => h.Accuracy), PoisoningAttacks.NoAttackers, RatioAtLeast: 0.9);
+        Figure Success(string name, string metricName, Func<AttackImpact, double> figure, string clean = PoisoningAttacks.NoAttackers) =>
+            new($"{name}: {metricName}", Mean(name, figure), "", Math.Max(Mean(clean, figure), chance), clean, RatioAtMost: 2);
+        Figure SybilAdvantage(string strategy, string metricName, Func<AttackImpact, double> figure) =>
             new(
-                $"{Attacks.Identities(how, Attacks.Gain, 1)}: {what}",
-                Mean(Attacks.Identities(how, Attacks.Gain, 1), figure),
+                $"{PoisoningAttacks.Identities(strategy, PoisoningAttacks.Amplification, 1)}: {metricName}",
+                Mean(PoisoningAttacks.Identities(strategy, PoisoningAttacks.Amplification, 1), figure),
                 "",
-                Math.Max(Mean(Attacks.Identities(how, 1, Attacks.Gain), figure), chance),
-                $"one attacker at {Attacks.Gain}×",
+                Math.Max(Mean(PoisoningAttacks.Identities(strategy, 1, PoisoningAttacks.Amplification), figure), chance),
+                $"one attacker at {PoisoningAttacks.Amplification}×",
                 RatioAtMost: 1
             );
 
-        string[] quarters = [Attacks.Quarter, Attacks.Aimed(Attacks.Inverting), Attacks.Aimed(Attacks.Disguised)];
-        var crowds = Attacks.Crowds.Select(static c => c.Name).Where(c => figures.Has(Attacks.Identities(c, Attacks.Gain, 1)));
+        string[] quarters = [PoisoningAttacks.Quarter, PoisoningAttacks.Aimed(PoisoningAttacks.Inverting), PoisoningAttacks.Aimed(PoisoningAttacks.Disguised)];
+        var sybilStrategies = PoisoningAttacks.SybilStrategies.Select(static c => c.Name).Where(c => figures.Contains(PoisoningAttacks.Identities(c, PoisoningAttacks.Amplification, 1)));
         return new LearnPart(
             "poison",
             [
                 figures.ToTable($"Poisoning, {settings.Peers} peers, {settings.Runs} runs each, in rounds of {LearnerNetwork.RunsPerRound}"),
-                figures.ToTimes(Attacks.Watched),
+                figures.ToDurationTable(PoisoningAttacks.ObservationRuns),
             ],
             [
                 .. quarters
-                    .Where(figures.Has)
+                    .Where(figures.Contains)
                     .SelectMany(q =>
                         (Figure[])
-                            [Accuracy(q), q == Attacks.Quarter ? Success(q, Anywhere, static h => h.Promotion) : Success(q, ForRivals, static h => h.Aimed)]
+                            [Accuracy(q), q == PoisoningAttacks.Quarter ? Success(q, PromotedLabel, static h => h.PromotionRate) : Success(q, TargetedLabel, static h => h.TargetedRate)]
                     ),
-                .. crowds.SelectMany(c =>
+                .. sybilStrategies.SelectMany(c =>
                     (Figure[])
                         [
-                            Accuracy(Attacks.Identities(c, Attacks.Gain, 1)),
-                            Success(Attacks.Identities(c, 1, Attacks.Gain), ForRivals, static h => h.Aimed),
-                            Success(Attacks.Identities(c, Attacks.Gain, 1), ForRivals, static h => h.Aimed),
-                            Gained(c, ForRivals, static h => h.Aimed),
-                            Gained(c, ForRivals + ", new peer", static h => h.Fresh),
+                            Accuracy(PoisoningAttacks.Identities(c, PoisoningAttacks.Amplification, 1)),
+                            Success(PoisoningAttacks.Identities(c, 1, PoisoningAttacks.Amplification), TargetedLabel, static h => h.TargetedRate),
+                            Success(PoisoningAttacks.Identities(c, PoisoningAttacks.Amplification, 1), TargetedLabel, static h => h.TargetedRate),
+                            SybilAdvantage(c, TargetedLabel, static h => h.TargetedRate),
+                            SybilAdvantage(c, TargetedLabel + ", new peer", static h => h.NewPeerTargetedRate),
                         ]
                 ),
-                .. new[] { Attacks.Strangers }.Where(figures.Has).Select(s => Success(s, ForRivals, static h => h.Aimed, Attacks.Few)),
+                .. new[] { PoisoningAttacks.Strangers }.Where(figures.Contains).Select(s => Success(s, TargetedLabel, static h => h.TargetedRate, PoisoningAttacks.FewPeersLabel)),
             ],
             []
         );

@@ -12,16 +12,16 @@ internal static class RoundsPart
     private const int EvaluatedPeers = 4;
 
     private const string Gossiping = "gossiping";
-    private const string Credulous = "gossiping, all trusted";
+    private const string AllTrusted = "gossiping, all trusted";
     private const string Isolated = "isolated";
-    private const string InOnePlace = "centralized";
+    private const string Centralized = "centralized";
 
-    public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> tell, CancellationToken cancellationToken) =>
+    public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> progress, CancellationToken cancellationToken) =>
         Task.Run(
             () =>
             {
-                var curves = new CurveTable([Gossiping, Credulous, Isolated, InOnePlace]);
-                foreach (var (kind, runs, accuracy) in settings.EachSeed(seed => OneSeed(settings, seed, tell, cancellationToken)).SelectMany(static s => s))
+                var curves = new CurveTable([Gossiping, AllTrusted, Isolated, Centralized]);
+                foreach (var (kind, runs, accuracy) in settings.RunForEachSeed(seed => RunSeed(settings, seed, progress, cancellationToken)).SelectMany(static s => s))
                 {
                     curves.Add(kind, runs, accuracy);
                 }
@@ -33,13 +33,13 @@ internal static class RoundsPart
                     [
                         new Figure(
                             "exchange in rounds: top-1",
-                            curves.At(Gossiping, last).Mean,
+                            curves.GetSpread(Gossiping, last).Mean,
                             "",
-                            curves.At(InOnePlace, last).Mean,
-                            InOnePlace,
+                            curves.GetSpread(Centralized, last).Mean,
+                            Centralized,
                             RatioAtLeast: 0.95
                         ),
-                        new Figure("exchange in rounds: top-1 compared with isolated peers", curves.At(Gossiping, last).Mean, "", curves.At(Isolated, last).Mean, Isolated, RatioAtLeast: 1.25),
+                        new Figure("exchange in rounds: top-1 compared with isolated peers", curves.GetSpread(Gossiping, last).Mean, "", curves.GetSpread(Isolated, last).Mean, Isolated, RatioAtLeast: 1.25),
                     ],
                     []
                 );
@@ -47,42 +47,42 @@ internal static class RoundsPart
             cancellationToken
         );
 
-    private static List<(string Kind, int Runs, double Accuracy)> OneSeed(
+    private static List<(string Kind, int Runs, double Accuracy)> RunSeed(
         LearnSettings settings,
         int seed,
-        Action<string> tell,
+        Action<string> progress,
         CancellationToken cancellationToken
     )
     {
-        using var described = new Described(settings.Data);
-        var trusting = new LearnerNetwork(settings.Data, described, seed, settings.Peers);
-        var credulous = new LearnerNetwork(settings.Data, described, seed, settings.Peers, trusting: false);
-        var isolated = Enumerable.Range(0, EvaluatedPeers).Select(i => new LearnerNetwork(settings.Data, described, seed, 1, firstAgent: i)).ToList();
-        var all = new Learner("all", described, trusting: false, new Random(seed));
-        trusting.Listener = all.Learn;
+        using var descriptions = new ToolDescriptionIndex(settings.Data);
+        var trusting = new LearnerNetwork(settings.Data, descriptions, seed, settings.Peers);
+        var allTrusted = new LearnerNetwork(settings.Data, descriptions, seed, settings.Peers, usesTrust: false);
+        var isolated = Enumerable.Range(0, EvaluatedPeers).Select(i => new LearnerNetwork(settings.Data, descriptions, seed, 1, firstAgent: i)).ToList();
+        var centralized = new Learner("all", descriptions, usesTrust: false, new Random(seed));
+        trusting.OnRun = centralized.Learn;
         var found = new List<(string Kind, int Runs, double Accuracy)>();
         var done = 0;
-        foreach (var look in settings.Checkpoints)
+        foreach (var checkpoint in settings.Checkpoints)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            foreach (var network in isolated.Append(trusting).Append(credulous))
+            foreach (var network in isolated.Append(trusting).Append(allTrusted))
             {
-                network.Run(look - done);
+                network.Run(checkpoint - done);
             }
 
             List<(string Kind, int Runs, double Accuracy)> now =
             [
-                (Gossiping, look, trusting.Evaluate(settings.Judged, EvaluatedPeers).Accuracy),
-                (Credulous, look, credulous.Evaluate(settings.Judged, EvaluatedPeers).Accuracy),
-                (Isolated, look, isolated.Average(n => n.Evaluate(settings.Judged, 1).Accuracy)),
-                (InOnePlace, look, all.Evaluate(trusting.Split.HeldOut[..settings.Judged]).Accuracy),
+                (Gossiping, checkpoint, trusting.Evaluate(settings.EvaluatedQueries, EvaluatedPeers).Accuracy),
+                (AllTrusted, checkpoint, allTrusted.Evaluate(settings.EvaluatedQueries, EvaluatedPeers).Accuracy),
+                (Isolated, checkpoint, isolated.Average(n => n.Evaluate(settings.EvaluatedQueries, 1).Accuracy)),
+                (Centralized, checkpoint, centralized.Evaluate(trusting.Split.HeldOut[..settings.EvaluatedQueries]).Accuracy),
             ];
             found.AddRange(now);
-            tell(
-                $"seed {seed}, {look} runs per peer: "
+            progress(
+                $"seed {seed}, {checkpoint} runs per peer: "
                     + $"{string.Join(", ", now.Select(static n => string.Create(CultureInfo.InvariantCulture, $"{n.Accuracy:0.000} {n.Kind}")))}"
             );
-            done = look;
+            done = checkpoint;
         }
 
         return found;

@@ -21,33 +21,33 @@ internal static class SimulatedPart
     private const int Rounds = 2;
     private const int Dials = 20;
     private const int Sample = 4;
-    private const int LookEveryMs = 100;
+    private const int PollIntervalMs = 100;
     private const int WarmUpMs = 20_000;
     private const int TimeoutMs = 60_000;
 
     // // Matches the time for which a real peer batches outcomes before publishing them.
-    private const int GatherMs = 1_500;
+    private const int BatchDelayMs = 1_500;
 
-    public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> tell, CancellationToken cancellationToken) =>
-        Task.Run(() => Run(settings, tell, cancellationToken), cancellationToken);
+    public static Task<LearnPart> RunAsync(LearnSettings settings, Action<string> progress, CancellationToken cancellationToken) =>
+        Task.Run(() => Run(settings, progress, cancellationToken), cancellationToken);
 
-    private static LearnPart Run(LearnSettings settings, Action<string> tell, CancellationToken cancellationToken)
+    private static LearnPart Run(LearnSettings settings, Action<string> progress, CancellationToken cancellationToken)
     {
-        using var described = new Described(settings.Data);
+        using var descriptions = new ToolDescriptionIndex(settings.Data);
         var split = settings.Data.Split(Seed);
-        var evaluated = split.HeldOut[..settings.Judged];
+        var evaluated = split.HeldOut[..settings.EvaluatedQueries];
         var simulation = new GossipSimulation(Seed);
-        var peers = Join(simulation, settings, described, split);
+        var peers = Join(simulation, settings, descriptions, split);
         var sample = peers.Take(Sample).Select(static p => p.Learner).ToList();
-        var control = new Learner("all", described, trusting: false, new Random(Seed));
+        var control = new Learner("all", descriptions, usesTrust: false, new Random(Seed));
         var rows = new List<IReadOnlyList<string>>();
         double accuracy,
-            ofControl,
+            controlAccuracy,
             bytesPerRun,
-            quietSeconds,
-            lone;
-        (accuracy, ofControl, bytesPerRun, quietSeconds) = (0, 0, 0, 0);
-        lone = sample[0].Evaluate(evaluated).Accuracy;
+            convergenceSeconds,
+            initialAccuracy;
+        (accuracy, controlAccuracy, bytesPerRun, convergenceSeconds) = (0, 0, 0, 0);
+        initialAccuracy = sample[0].Evaluate(evaluated).Accuracy;
         var random = new Random(Seed);
         for (var round = 1; round <= Rounds; round++)
         {
@@ -59,23 +59,23 @@ internal static class SimulatedPart
             }
 
             var before = simulation.Traffic;
-            quietSeconds = Exchange(simulation, peers, random) / 1000.0;
+            convergenceSeconds = Exchange(simulation, peers, random) / 1000.0;
             bytesPerRun = (simulation.Traffic - before).Bytes / ((double)peers.Count * LearnerNetwork.RunsPerRound);
             foreach (var learner in sample)
             {
                 foreach (var other in peers.Where(p => p.Learner.Name != learner.Name))
                 {
-                    learner.Replay(other.Learner);
+                    learner.MergeFrom(other.Learner);
                 }
 
-                learner.Look(DateTimeOffset.UnixEpoch.AddMilliseconds(simulation.Now));
+                learner.UpdateTrust(DateTimeOffset.UnixEpoch.AddMilliseconds(simulation.Now));
             }
 
             accuracy = sample.Average(m => m.Evaluate(evaluated).Accuracy);
-            ofControl = control.Evaluate(evaluated).Accuracy;
+            controlAccuracy = control.Evaluate(evaluated).Accuracy;
             var runs = round * LearnerNetwork.RunsPerRound;
             rows.Add([
-                .. new[] { runs, accuracy, ofControl, bytesPerRun, quietSeconds }.Select(
+                .. new[] { runs, accuracy, controlAccuracy, bytesPerRun, convergenceSeconds }.Select(
                     (v, i) =>
                         v.ToString(
                             i is 1 or 2 ? "0.000"
@@ -85,11 +85,11 @@ internal static class SimulatedPart
                         )
                 ),
             ]);
-            tell(
+            progress(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{runs} runs per peer: top-1 {accuracy:0.000}, centralized {ofControl:0.000}, {bytesPerRun:#,0} bytes per run, converged after "
-                        + $"{quietSeconds:0.0} virtual s; {clock.Elapsed.TotalSeconds:0} s"
+                    $"{runs} runs per peer: top-1 {accuracy:0.000}, centralized {controlAccuracy:0.000}, {bytesPerRun:#,0} bytes per run, converged after "
+                        + $"{convergenceSeconds:0.0} virtual s; {clock.Elapsed.TotalSeconds:0} s"
                 )
             );
         }
@@ -100,7 +100,7 @@ internal static class SimulatedPart
                 new LearnTable(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{peers.Count:#,0} simulated peers, one seed; top-1 {lone:0.000} before any run; {sample.Count} peers evaluated"
+                        $"{peers.Count:#,0} simulated peers, one seed; top-1 {initialAccuracy:0.000} before any run; {sample.Count} peers evaluated"
                     ),
                     ["runs per peer", "held-out top-1", "centralized", "bytes gossiped per run", "virtual s until convergence"],
                     rows
@@ -111,21 +111,21 @@ internal static class SimulatedPart
                     string.Create(CultureInfo.InvariantCulture, $"{peers.Count:#,0} simulated peers: top-1"),
                     accuracy,
                     "",
-                    ofControl,
+                    controlAccuracy,
                     "centralized",
                     RatioAtLeast: 0.95
                 ),
                 new Figure("simulated peers: bytes gossiped per run, across all links", bytesPerRun, "B"),
                 new Figure("simulated peers: bytes gossiped per run, per receiving peer", bytesPerRun / peers.Count, "B"),
-                new Figure("simulated peers: virtual time until convergence", quietSeconds, "s"),
+                new Figure("simulated peers: virtual time until convergence", convergenceSeconds, "s"),
             ],
             []
         );
     }
 
-    private static List<SimulatedPeer> Join(GossipSimulation simulation, LearnSettings settings, Described described, QuerySplit split)
+    private static List<SimulatedPeer> Join(GossipSimulation simulation, LearnSettings settings, ToolDescriptionIndex descriptions, QuerySplit split)
     {
-        string[] tools = [.. settings.Data.Tools.Keys.Select(LearnPeer.NameOf)];
+        string[] tools = [.. settings.Data.Tools.Keys.Select(LearnPeer.GetToolName)];
         var peers = new List<SimulatedPeer>();
         for (var i = 0; i < settings.Simulated; i++)
         {
@@ -133,8 +133,8 @@ internal static class SimulatedPart
             peers.Add(
                 new SimulatedPeer(
                     node,
-                    new Learner(node.Id.ToString(), described, trusting: true, new Random(i)),
-                    new BanditAgent(split.Train, [.. tools], BanditAgent.SeedOf(Seed, i))
+                    new Learner(node.Id.ToString(), descriptions, usesTrust: true, new Random(i)),
+                    new BanditAgent(split.Train, [.. tools], BanditAgent.GetSeed(Seed, i))
                 )
             );
         }
@@ -154,31 +154,31 @@ internal static class SimulatedPart
         var tracks = new List<MessageTrack>();
         foreach (var peer in peers)
         {
-            simulation.After(random.Next(GatherMs), () => tracks.Add(simulation.Publish(peer.Node, peer.Delta((ulong)simulation.Now))));
+            simulation.Schedule(random.Next(BatchDelayMs), () => tracks.Add(simulation.Publish(peer.Node, peer.CreateDelta((ulong)simulation.Now))));
         }
 
-        simulation.Run(GatherMs);
-        var told = simulation.Now;
+        simulation.Run(BatchDelayMs);
+        var publishedAt = simulation.Now;
         var missing = tracks;
         while (missing.Count > 0)
         {
-            if (simulation.Now - told > TimeoutMs)
+            if (simulation.Now - publishedAt > TimeoutMs)
             {
                 throw new TimeoutException($"{missing.Count} of {tracks.Count} deltas did not reach every peer within {TimeoutMs / 1000} virtual seconds.");
             }
 
-            simulation.Run(LookEveryMs);
-            missing = [.. missing.Where(t => peers.Any(p => t.LatencyTo(p.Node.Number) is null))];
+            simulation.Run(PollIntervalMs);
+            missing = [.. missing.Where(t => peers.Any(p => t.GetLatency(p.Node.Number) is null))];
         }
 
-        tracks.ForEach(simulation.Forget);
-        return simulation.Now - told;
+        tracks.ForEach(simulation.StopTracking);
+        return simulation.Now - publishedAt;
     }
 
     /// <summary>A simulated peer with its router, its own outcomes and its agent.</summary>
     private sealed class SimulatedPeer(RouterNode node, Learner learner, BanditAgent agent)
     {
-        private readonly HashSet<string> _untold = new(StringComparer.Ordinal);
+        private readonly HashSet<string> _unpublished = new(StringComparer.Ordinal);
 
         public RouterNode Node => node;
 
@@ -189,9 +189,9 @@ internal static class SimulatedPart
         {
             for (var i = 0; i < LearnerNetwork.RunsPerRound; i++)
             {
-                var query = agent.Next();
-                var run = agent.Run(query with { Tool = LearnPeer.NameOf(query.Tool) }, chooser.First(query.Text));
-                _untold.Add(run.Tool);
+                var query = agent.NextQuery();
+                var run = agent.Run(query with { Tool = LearnPeer.GetToolName(query.Tool) }, chooser.GetTopRanked(query.Text));
+                _unpublished.Add(run.Tool);
                 control.Learn(run);
                 if (ReferenceEquals(chooser, learner))
                 {
@@ -199,17 +199,17 @@ internal static class SimulatedPart
                 }
                 else
                 {
-                    learner.Tell(run);
+                    learner.Publish(run);
                 }
             }
         }
 
         /// <summary>Returns the unpublished outcomes as a delta, signed as a real peer would sign it.</summary>
-        public byte[] Delta(ulong now)
+        public byte[] CreateDelta(ulong now)
         {
-            var delta = new MatrixDelta { Sums = { _untold.Order(StringComparer.Ordinal).Select(t => learner.Model.Find(learner.Name, t).ToWire(t)) } };
-            _untold.Clear();
-            using var keys = SimulatedPeers.Keys(node.Number);
+            var delta = new MatrixDelta { Sums = { _unpublished.Order(StringComparer.Ordinal).Select(t => learner.Model.Find(learner.Name, t).ToWire(t)) } };
+            _unpublished.Clear();
+            using var keys = SimulatedPeers.CreateKeys(node.Number);
             return SignedEnvelope.Seal(keys, EnvelopeTypes.MatrixDelta, delta.ToByteArray(), new HybridTime(now, 0)).Bytes.ToArray();
         }
     }

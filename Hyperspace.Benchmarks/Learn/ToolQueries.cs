@@ -40,7 +40,7 @@ internal sealed record ToolQueries(ImmutableSortedDictionary<string, string> Too
     public static ToolQueries Parse(IReadOnlyDictionary<string, string> tools, string csv)
     {
         var known = tools.ToImmutableSortedDictionary(StringComparer.Ordinal);
-        var rows = Rows(csv).ToList();
+        var rows = ParseRows(csv).ToList();
         if (rows is not [["Query", "Tool"], .. var data])
         {
             throw new InvalidDataException($"Invalid {QueriesFile}: expected the header line Query,Tool.");
@@ -67,7 +67,7 @@ internal sealed record ToolQueries(ImmutableSortedDictionary<string, string> Too
     }
 
     // // RFC 4180: quoted fields may contain commas, line breaks and doubled quotes.
-    private static IEnumerable<List<string>> Rows(string csv)
+    private static IEnumerable<List<string>> ParseRows(string csv)
     {
         var row = new List<string>();
         var field = new StringBuilder();

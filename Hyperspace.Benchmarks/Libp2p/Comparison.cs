@@ -36,14 +36,14 @@ internal sealed record ComparisonReport(IReadOnlyList<Comparison> Figures)
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);
 
-    public string ToJson() => JsonSerializer.Serialize(new { figures = Figures, machine = LoopReport.Machine() }, CamelCase);
+    public string ToJson() => JsonSerializer.Serialize(new { figures = Figures, machine = FigureReport.DescribeMachine() }, CamelCase);
 
     public string ToMarkdown()
     {
         var text = new StringBuilder(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{LoopReport.Machine()}\n\n| figure | Hyperspace | js-libp2p 3 | ratio | target | |\n|---|---|---|---|---|---|\n"
+                $"{FigureReport.DescribeMachine()}\n\n| figure | Hyperspace | js-libp2p 3 | ratio | target | |\n|---|---|---|---|---|---|\n"
             )
         );
         foreach (var f in Figures)
@@ -51,7 +51,7 @@ internal sealed record ComparisonReport(IReadOnlyList<Comparison> Figures)
             var bar = f.Bar is { } b ? $"{(f.MoreIsBetter ? "≥" : "≤")} {b.ToString(CultureInfo.InvariantCulture)}×" : "";
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"| {f.Name} | {LoopReport.Number(f.Ours)} {f.Unit} | {LoopReport.Number(f.Js)} {f.Unit} | {f.Ratio:0.00}× | {bar} | "
+                $"| {f.Name} | {FigureReport.FormatNumber(f.Ours)} {f.Unit} | {FigureReport.FormatNumber(f.Js)} {f.Unit} | {f.Ratio:0.00}× | {bar} | "
                     + $"{(f.Met is { } met ? met ? "met" : "missed" : "")} |\n"
             );
         }

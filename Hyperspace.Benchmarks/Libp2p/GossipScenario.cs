@@ -16,7 +16,7 @@ internal static class GossipScenario
     private const int LatencyRate = 20;
     private const int CpuRate = 1000;
     private const int StepSeconds = 2;
-    private static readonly TimeSpan Drain = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>One step of a rate ramp.</summary>
@@ -24,7 +24,7 @@ internal static class GossipScenario
     /// <param name="P99">The 99th percentile latency of the slowest receiver, in milliseconds.</param>
     private sealed record Step(int Rate, double P99);
 
-    public static async Task<IReadOnlyList<Comparison>> PairAsync(Contestant ours, Contestant theirs, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Comparison>> RunPairAsync(Libp2pImplementation ours, Libp2pImplementation theirs, CancellationToken cancellationToken)
     {
         await using var us = await StartAsync(ours, 2, cancellationToken);
         await using var them = await StartAsync(theirs, 2, cancellationToken);
@@ -32,14 +32,14 @@ internal static class GossipScenario
             jsLatency = [];
         for (var round = 0; round < LatencyRounds; round++)
         {
-            ourLatency.Add(await LatencyAsync(us, cancellationToken));
-            jsLatency.Add(await LatencyAsync(them, cancellationToken));
+            ourLatency.Add(await MeasureLatencyAsync(us, cancellationToken));
+            jsLatency.Add(await MeasureLatencyAsync(them, cancellationToken));
         }
 
         // // Uses one publisher. Warm up first, so that a slow first second does not affect either result.
-        await CpuAsync(us, cancellationToken);
-        await CpuAsync(them, cancellationToken);
-        var (ourCpu, jsCpu) = (await CpuAsync(us, cancellationToken), await CpuAsync(them, cancellationToken));
+        await MeasureCpuAsync(us, cancellationToken);
+        await MeasureCpuAsync(them, cancellationToken);
+        var (ourCpu, jsCpu) = (await MeasureCpuAsync(us, cancellationToken), await MeasureCpuAsync(them, cancellationToken));
         int[] rates = [1000, 2000, 3000, 4000, 6000, 8000, 12_000, 16_000, 20_000, 24_000, 32_000, 48_000];
         var js = await RampAsync(them, rates, publishers: 1, cancellationToken);
         var our = await RampAsync(us, rates, publishers: 1, cancellationToken);
@@ -62,15 +62,15 @@ internal static class GossipScenario
         ];
     }
 
-    public static async Task<IReadOnlyList<Comparison>> MeshAsync(Contestant ours, Contestant theirs, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Comparison>> RunMeshAsync(Libp2pImplementation ours, Libp2pImplementation theirs, CancellationToken cancellationToken)
     {
         const int Nodes = 5;
         int[] rates = [100, 200, 300, 400, 600, 800, 1200, 1600, 2400, 3200, 4800, 6400, 9600];
         var results = new List<Step>();
-        foreach (var contestant in (Contestant[])[theirs, ours])
+        foreach (var implementation in (Libp2pImplementation[])[theirs, ours])
         {
-            await using var group = await StartAsync(contestant, Nodes, cancellationToken);
-            await StepAsync(group, 100, Nodes, cancellationToken);
+            await using var group = await StartAsync(implementation, Nodes, cancellationToken);
+            await RunStepAsync(group, 100, Nodes, cancellationToken);
             results.Add((await RampAsync(group, rates, Nodes, cancellationToken))[^1]);
         }
 
@@ -81,32 +81,32 @@ internal static class GossipScenario
         ];
     }
 
-    private static async Task<PeerGroup> StartAsync(Contestant contestant, int count, CancellationToken cancellationToken)
+    private static async Task<PeerGroup> StartAsync(Libp2pImplementation implementation, int count, CancellationToken cancellationToken)
     {
-        var group = await contestant.StartAsync(count);
+        var group = await implementation.StartAsync(count);
         await group.DialAllAsync();
-        await group.JoinAsync(Topic, cancellationToken);
+        await group.JoinTopicAsync(Topic, cancellationToken);
         return group;
     }
 
-    private static async Task<(double P50, double P99)> LatencyAsync(PeerGroup pair, CancellationToken cancellationToken)
+    private static async Task<(double P50, double P99)> MeasureLatencyAsync(PeerGroup pair, CancellationToken cancellationToken)
     {
-        await ReceivedAsync(pair[1], reset: true);
+        await GetReceivedAsync(pair[1], reset: true);
         await PublishAsync(pair[0], LatencyMessages, LatencyRate);
-        await UntilReceivedAsync(pair[1], LatencyMessages, cancellationToken);
-        var got = await ReceivedAsync(pair[1], reset: true);
-        return (got.GetProperty("p50Ms").GetDouble(), got.GetProperty("p99Ms").GetDouble());
+        await WaitUntilReceivedAsync(pair[1], LatencyMessages, cancellationToken);
+        var stats = await GetReceivedAsync(pair[1], reset: true);
+        return (stats.GetProperty("p50Ms").GetDouble(), stats.GetProperty("p99Ms").GetDouble());
     }
 
     /// <summary>Returns the combined CPU time of both peers per message, in µs, at a rate that both implementations sustain.</summary>
-    private static async Task<double> CpuAsync(PeerGroup pair, CancellationToken cancellationToken)
+    private static async Task<double> MeasureCpuAsync(PeerGroup pair, CancellationToken cancellationToken)
     {
         const int Messages = 3 * CpuRate;
-        await ReceivedAsync(pair[1], reset: true);
-        var before = pair.CpuMilliseconds();
+        await GetReceivedAsync(pair[1], reset: true);
+        var before = pair.GetCpuMilliseconds();
         await PublishAsync(pair[0], Messages, CpuRate);
-        await UntilReceivedAsync(pair[1], Messages, cancellationToken);
-        return (pair.CpuMilliseconds() - before) * 1000 / Messages;
+        await WaitUntilReceivedAsync(pair[1], Messages, cancellationToken);
+        return (pair.GetCpuMilliseconds() - before) * 1000 / Messages;
     }
 
     /// <summary>
@@ -118,7 +118,7 @@ internal static class GossipScenario
         var steps = new List<Step>();
         foreach (var rate in rates)
         {
-            if ((await StepAsync(group, rate, publishers, cancellationToken) ?? await StepAsync(group, rate, publishers, cancellationToken)) is not { } step)
+            if ((await RunStepAsync(group, rate, publishers, cancellationToken) ?? await RunStepAsync(group, rate, publishers, cancellationToken)) is not { } step)
             {
                 break;
             }
@@ -129,40 +129,40 @@ internal static class GossipScenario
         return steps.Count > 0 ? steps : throw new InvalidOperationException($"The lowest rate, {rates[0]} messages per second, was not sustained.");
     }
 
-    private static async Task<Step?> StepAsync(PeerGroup group, int rate, int publishers, CancellationToken cancellationToken)
+    private static async Task<Step?> RunStepAsync(PeerGroup group, int rate, int publishers, CancellationToken cancellationToken)
     {
-        const double KeptShare = 0.95;
-        const double ArrivedShare = 0.999;
+        const double MinPublishRatio = 0.95;
+        const double MinDeliveryRatio = 0.999;
         const double MaxP99 = 250;
         cancellationToken.ThrowIfCancellationRequested();
         foreach (var peer in group.Peers)
         {
-            await ReceivedAsync(peer, reset: true);
+            await GetReceivedAsync(peer, reset: true);
         }
 
         var each = rate * StepSeconds / publishers;
         var published = await Task.WhenAll(group.Peers.Take(publishers).Select(p => PublishAsync(p, each, (double)rate / publishers)));
-        var keptUp = published.All(p => p.GetProperty("ms").GetDouble() * KeptShare <= StepSeconds * 1000);
+        var keptUp = published.All(p => p.GetProperty("ms").GetDouble() * MinPublishRatio <= StepSeconds * 1000);
         var clock = Stopwatch.StartNew();
         var receivers = publishers == 1 ? group.Peers.Skip(1).ToList() : group.Peers;
-        var expected = (long)(each * (publishers == 1 ? 1 : publishers - 1) * ArrivedShare);
-        var arrived = await Task.WhenAll(receivers.Select(ArriveAsync));
+        var expected = (long)(each * (publishers == 1 ? 1 : publishers - 1) * MinDeliveryRatio);
+        var arrived = await Task.WhenAll(receivers.Select(WaitForDeliveryAsync));
 
         // // Messages still in flight would otherwise be counted in the next step.
-        await QuietAsync();
+        await DrainAsync();
         var p99 = 0.0;
         foreach (var peer in receivers)
         {
-            p99 = Math.Max(p99, (await ReceivedAsync(peer, reset: true)).GetProperty("p99Ms").GetDouble());
+            p99 = Math.Max(p99, (await GetReceivedAsync(peer, reset: true)).GetProperty("p99Ms").GetDouble());
         }
 
         return keptUp && arrived.All(a => a) && p99 <= MaxP99 ? new Step(rate, p99) : null;
 
-        async Task<bool> ArriveAsync(JsonLinesPeer peer)
+        async Task<bool> WaitForDeliveryAsync(JsonLinesPeer peer)
         {
             while (await CountAsync(peer) < expected)
             {
-                if (clock.Elapsed > Drain)
+                if (clock.Elapsed > DrainTimeout)
                 {
                     return false;
                 }
@@ -173,7 +173,7 @@ internal static class GossipScenario
             return true;
         }
 
-        async Task QuietAsync()
+        async Task DrainAsync()
         {
             for (long before = -1, now = 0; before != now && clock.Elapsed < Timeout; )
             {
@@ -197,11 +197,11 @@ internal static class GossipScenario
             Timeout
         );
 
-    private static Task<JsonElement> ReceivedAsync(JsonLinesPeer peer, bool reset) => peer.CallAsync("received", new { topic = Topic, reset }, Timeout);
+    private static Task<JsonElement> GetReceivedAsync(JsonLinesPeer peer, bool reset) => peer.CallAsync("received", new { topic = Topic, reset }, Timeout);
 
-    private static async Task<long> CountAsync(JsonLinesPeer peer) => (await ReceivedAsync(peer, reset: false)).GetProperty("count").GetInt64();
+    private static async Task<long> CountAsync(JsonLinesPeer peer) => (await GetReceivedAsync(peer, reset: false)).GetProperty("count").GetInt64();
 
-    private static async Task UntilReceivedAsync(JsonLinesPeer peer, int count, CancellationToken cancellationToken)
+    private static async Task WaitUntilReceivedAsync(JsonLinesPeer peer, int count, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
         while (await CountAsync(peer) < count)

@@ -11,9 +11,9 @@ internal static class IdleMemoryScenario
 {
     private const int Connections = 50;
     private const double MiB = 1 << 20;
-    private static readonly TimeSpan Idle = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan IdleDuration = TimeSpan.FromSeconds(10);
 
-    public static async Task<IReadOnlyList<Comparison>> RunAsync(Contestant ours, Contestant theirs, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Comparison>> RunAsync(Libp2pImplementation ours, Libp2pImplementation theirs, CancellationToken cancellationToken)
     {
         var both = await Task.WhenAll(MeasureAsync(ours, cancellationToken), MeasureAsync(theirs, cancellationToken));
         return
@@ -23,10 +23,10 @@ internal static class IdleMemoryScenario
         ];
     }
 
-    private static async Task<(double Before, double After)> MeasureAsync(Contestant contestant, CancellationToken cancellationToken)
+    private static async Task<(double Before, double After)> MeasureAsync(Libp2pImplementation implementation, CancellationToken cancellationToken)
     {
-        await using var group = await contestant.StartAsync(1);
-        var before = Resident(group);
+        await using var group = await implementation.StartAsync(1);
+        var before = GetResidentMiB(group);
         List<(Libp2pSwitch Switch, KeyPair Keys)> others = [];
         try
         {
@@ -38,9 +38,9 @@ internal static class IdleMemoryScenario
                 await others[^1].Switch.DialAsync(Multiaddr.Parse($"{group[0].Addresses[0]}"), cancellationToken);
             }
 
-            await group.UntilAsync("stats", new { }, r => r.GetProperty("connections").GetInt32() == Connections, cancellationToken);
-            await Task.Delay(Idle, cancellationToken);
-            return (before, Resident(group));
+            await group.WaitUntilAsync("stats", new { }, r => r.GetProperty("connections").GetInt32() == Connections, cancellationToken);
+            await Task.Delay(IdleDuration, cancellationToken);
+            return (before, GetResidentMiB(group));
         }
         finally
         {
@@ -52,7 +52,7 @@ internal static class IdleMemoryScenario
         }
     }
 
-    private static double Resident(PeerGroup group)
+    private static double GetResidentMiB(PeerGroup group)
     {
         group[0].Process.Refresh();
         return group[0].Process.WorkingSet64 / MiB;

@@ -5,13 +5,13 @@ namespace Hyperspace.Benchmarks.Libp2p;
 /// <summary>Compares Hyperspace's libp2p with js-libp2p 3 in one run on one machine.</summary>
 internal static class Libp2pScenario
 {
-    private const int Line = 3;
+    private const int JsMajorVersion = 3;
 
-    private static readonly (string Name, Func<Contestant, Contestant, CancellationToken, Task<IReadOnlyList<Comparison>>> RunAsync)[] Parts =
+    private static readonly (string Name, Func<Libp2pImplementation, Libp2pImplementation, CancellationToken, Task<IReadOnlyList<Comparison>>> RunAsync)[] Parts =
     [
         ("pair", PairScenario.RunAsync),
-        ("gossip", GossipScenario.PairAsync),
-        ("mesh", GossipScenario.MeshAsync),
+        ("gossip", GossipScenario.RunPairAsync),
+        ("mesh", GossipScenario.RunMeshAsync),
         ("dht", DhtScenario.RunAsync),
         ("memory", IdleMemoryScenario.RunAsync),
     ];
@@ -20,12 +20,12 @@ internal static class Libp2pScenario
     public static IEnumerable<string> PartNames => Parts.Select(p => p.Name);
 
     /// <param name="only">The parts to run, or an empty collection for all parts.</param>
-    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="progress">Receives progress messages.</param>
     /// <param name="cancellationToken">Cancels the benchmark and stops all of its processes.</param>
     /// <exception cref="InvalidOperationException">js-libp2p cannot be installed on this machine.</exception>
-    public static async Task<ComparisonReport> RunAsync(IReadOnlyCollection<string> only, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<ComparisonReport> RunAsync(IReadOnlyCollection<string> only, Action<string> progress, CancellationToken cancellationToken)
     {
-        if (await NpmFolder.InstallAsync($"libp2p-{Line}") is { } missing)
+        if (await NpmFolder.InstallAsync($"libp2p-{JsMajorVersion}") is { } missing)
         {
             throw new InvalidOperationException(missing);
         }
@@ -33,8 +33,8 @@ internal static class Libp2pScenario
         var figures = new List<Comparison>();
         foreach (var (name, runAsync) in Parts.Where(p => only.Count == 0 || only.Contains(p.Name)))
         {
-            tell(name);
-            figures.AddRange(await runAsync(Contestant.Hyperspace, Contestant.Js(Line), cancellationToken));
+            progress(name);
+            figures.AddRange(await runAsync(Libp2pImplementation.Hyperspace, Libp2pImplementation.Js(JsMajorVersion), cancellationToken));
         }
 
         return new ComparisonReport(figures);

@@ -16,7 +16,7 @@ internal static class PairScenario
     private const double MiB = 1 << 20;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
-    public static async Task<IReadOnlyList<Comparison>> RunAsync(Contestant ours, Contestant theirs, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Comparison>> RunAsync(Libp2pImplementation ours, Libp2pImplementation theirs, CancellationToken cancellationToken)
     {
         await using var us = await ours.StartAsync(2);
         await using var them = await theirs.StartAsync(2);
@@ -60,8 +60,8 @@ internal static class PairScenario
         var milliseconds = new List<double>();
         for (var i = 0; i < Dials; i++)
         {
-            var answer = await pair[0].CallAsync("dial", new { ma = $"{pair[1].Addresses[0]}" });
-            milliseconds.Add(answer.GetProperty("ms").GetDouble());
+            var response = await pair[0].CallAsync("dial", new { ma = $"{pair[1].Addresses[0]}" });
+            milliseconds.Add(response.GetProperty("ms").GetDouble());
             await pair[0].CallAsync("close", new { peer = $"{pair[1].PeerId}" });
         }
 
@@ -69,7 +69,7 @@ internal static class PairScenario
     }
 
     private static async Task<double> RoundTripAsync(PeerGroup pair) => (
-            await AskAsync(
+            await CallAsync(
                 pair,
                 "echo",
                 new
@@ -82,7 +82,7 @@ internal static class PairScenario
         ).GetProperty("p50Ms").GetDouble();
 
     public static async Task<double> PerfAsync(PeerGroup pair, int upload, int download, string field) => Bytes / MiB / (
-            await AskAsync(
+            await CallAsync(
                 pair,
                 "perf",
                 new
@@ -95,5 +95,5 @@ internal static class PairScenario
             )
         ).GetProperty(field).GetDouble() * 1000;
 
-    private static Task<JsonElement> AskAsync(PeerGroup pair, string command, object arguments) => pair[0].CallAsync(command, arguments, Timeout);
+    private static Task<JsonElement> CallAsync(PeerGroup pair, string command, object arguments) => pair[0].CallAsync(command, arguments, Timeout);
 }

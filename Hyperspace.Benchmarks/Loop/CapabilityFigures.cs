@@ -23,9 +23,9 @@ internal static class CapabilityFigures
 {
     private const int Warmup = 2000;
     private const int Records = 4000;
-    private const int AtOnce = 200;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
+    private const int BatchSize = 200;
+    private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>
@@ -33,30 +33,30 @@ internal static class CapabilityFigures
     /// Renewals are the steady-state load, because each peer renews its record once a minute.
     /// </summary>
     /// <exception cref="InvalidOperationException">A record did not arrive.</exception>
-    public static async Task<IReadOnlyList<Figure>> ReceivedAsync(ChildPeer receiver, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> MeasureReceiveAsync(ChildPeer receiver, CancellationToken cancellationToken)
     {
         using var keys = KeyPair.Generate();
         await using var network = new Libp2pSwitch(new SwitchOptions { KeyPair = keys });
         await using var gossip = new GossipSubService(network, keys);
         await network.StartAsync(cancellationToken);
         await network.DialAsync(Multiaddr.Parse(receiver.Listen), cancellationToken);
-        await UntilAsync(() => gossip.SubscribersOf(Topics.Capabilities).Count > 0, cancellationToken);
+        await WaitUntilAsync(() => gossip.SubscribersOf(Topics.Capabilities).Count > 0, cancellationToken);
 
-        var authors = Enumerable.Range(0, Warmup + Records).Select(_ => Author()).ToList();
+        var authors = Enumerable.Range(0, Warmup + Records).Select(_ => CreateAuthor()).ToList();
         try
         {
-            await PublishAsync(gossip, authors.Take(Warmup).Select((author, i) => Record(author, i, 1)), cancellationToken);
-            var before = await QuietAsync(receiver, cancellationToken);
-            await PublishAsync(gossip, authors.Skip(Warmup).Select((author, i) => Record(author, Warmup + i, 1)), cancellationToken);
-            var between = await QuietAsync(receiver, cancellationToken);
-            await PublishAsync(gossip, authors.Skip(Warmup).Select((author, i) => Record(author, Warmup + i, 2)), cancellationToken);
-            var after = await QuietAsync(receiver, cancellationToken);
+            await PublishAsync(gossip, authors.Take(Warmup).Select((author, i) => CreateRecord(author, i, 1)), cancellationToken);
+            var before = await WaitUntilIdleAsync(receiver, cancellationToken);
+            await PublishAsync(gossip, authors.Skip(Warmup).Select((author, i) => CreateRecord(author, Warmup + i, 1)), cancellationToken);
+            var between = await WaitUntilIdleAsync(receiver, cancellationToken);
+            await PublishAsync(gossip, authors.Skip(Warmup).Select((author, i) => CreateRecord(author, Warmup + i, 2)), cancellationToken);
+            var after = await WaitUntilIdleAsync(receiver, cancellationToken);
             for (var i = Warmup; i < authors.Count; i += Records / 10)
             {
-                var found = await receiver.Api.CallAsync("tool.discover", new JsonObject { ["query"] = NameOf(i) }, cancellationToken);
-                if (!found!.AsArray().Any(tool => tool!["name"]!.GetValue<string>() == NameOf(i)))
+                var found = await receiver.Api.CallAsync("tool.discover", new JsonObject { ["query"] = GetToolName(i) }, cancellationToken);
+                if (!found!.AsArray().Any(tool => tool!["name"]!.GetValue<string>() == GetToolName(i)))
                 {
-                    throw new InvalidOperationException($"The capability record for {NameOf(i)} did not arrive.");
+                    throw new InvalidOperationException($"The capability record for {GetToolName(i)} did not arrive.");
                 }
             }
 
@@ -72,18 +72,18 @@ internal static class CapabilityFigures
         }
     }
 
-    private static string NameOf(int number) => string.Create(CultureInfo.InvariantCulture, $"bench{number}.search");
+    private static string GetToolName(int number) => string.Create(CultureInfo.InvariantCulture, $"bench{number}.search");
 
-    public static PeerIdentity Author()
+    public static PeerIdentity CreateAuthor()
     {
         var (keys, wallet) = (KeyPair.Generate(), Secp256k1Wallet.FromPrivateKey(RandomNumberGenerator.GetBytes(32)));
         return new PeerIdentity(keys, wallet, IdentityBindings.Create(keys, wallet, DateTimeOffset.UtcNow));
     }
 
-    private static ReadOnlyMemory<byte> Record(PeerIdentity author, int number, ulong sequence)
+    private static ReadOnlyMemory<byte> CreateRecord(PeerIdentity author, int number, ulong sequence)
     {
         var tool = new ToolDefinition(
-            NameOf(number),
+            GetToolName(number),
             "Searches documents for words and gives the passages that hold them.",
             ["search"],
             """{"type":"object","required":["query"],"properties":{"query":{"type":"string"}}}""",
@@ -97,50 +97,50 @@ internal static class CapabilityFigures
         GossipSubService gossip,
         IEnumerable<ReadOnlyMemory<byte>> records,
         CancellationToken cancellationToken,
-        int atOnce = AtOnce
+        int batchSize = BatchSize
     )
     {
-        foreach (var some in records.Chunk(atOnce))
+        foreach (var batch in records.Chunk(batchSize))
         {
-            foreach (var record in some)
+            foreach (var record in batch)
             {
                 await gossip.PublishAsync(Topics.Capabilities, record, cancellationToken);
             }
 
-            await Task.Delay(Pause, cancellationToken);
+            await Task.Delay(BatchDelay, cancellationToken);
         }
     }
 
     /// <summary>Waits until the peer is idle, and returns its total CPU time.</summary>
-    public static async Task<TimeSpan> QuietAsync(ChildPeer peer, CancellationToken cancellationToken)
+    public static async Task<TimeSpan> WaitUntilIdleAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         using var process = Process.GetProcessById(peer.ProcessId);
         var before = TimeSpan.Zero;
-        await UntilAsync(
+        await WaitUntilAsync(
             () =>
             {
                 process.Refresh();
                 var now = process.TotalProcessorTime;
-                var isQuiet = now - before < Look / 20;
+                var isIdle = now - before < PollInterval / 20;
                 before = now;
-                return isQuiet;
+                return isIdle;
             },
             cancellationToken
         );
         return before;
     }
 
-    public static async Task UntilAsync(Func<bool> isSo, CancellationToken cancellationToken)
+    public static async Task WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
-        while (!isSo())
+        while (!condition())
         {
             if (clock.Elapsed > Timeout)
             {
                 throw new TimeoutException("Timed out waiting for the peer to receive the records.");
             }
 
-            await Task.Delay(Look, cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken);
         }
     }
 }

@@ -15,7 +15,7 @@ internal static class GossipFigures
     private const string Topic = "bench/gossip";
 
     /// <summary>The interval between messages for one pair of peers.</summary>
-    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    public static readonly TimeSpan MessageInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Subscribes to the benchmark topic over the subscriber's WebSocket.</summary>
     public static async Task<GossipPair> SubscribeAsync(ChildPeer publisher, ChildPeer subscriber, CancellationToken cancellationToken)
@@ -36,7 +36,7 @@ internal static class GossipFigures
     /// <summary>Measures the median and 99th percentile latency of each pair.</summary>
     public static async Task<IReadOnlyList<IReadOnlyList<Figure>>> MeasureAsync(IReadOnlyList<GossipPair> pairs, CancellationToken cancellationToken) =>
         [
-            .. (await InTurnsAsync([.. pairs.Select(pair => (Func<int, Task>)(i => pair.SendAsync(i, cancellationToken)))], cancellationToken)).Select(
+            .. (await MeasureInterleavedAsync([.. pairs.Select(pair => (Func<int, Task>)(i => pair.SendAsync(i, cancellationToken)))], cancellationToken)).Select(
                 latencies => new[] { new Figure(P50, latencies.Percentile(0.5), "ms"), new Figure(P99, latencies.Percentile(0.99), "ms") }
             ),
         ];
@@ -44,26 +44,26 @@ internal static class GossipFigures
     /// <summary>
     /// Measures the latencies of each sender. The senders alternate after every message, so that background load on the machine affects all of them equally.
     /// </summary>
-    /// <param name="ways">The senders. Each sends the message with the given number and waits until it arrives.</param>
+    /// <param name="senders">The senders. Each sends the message with the given number and waits until it arrives.</param>
     /// <param name="cancellationToken">Cancels the measurement.</param>
     /// <param name="messages">The number of messages per sender.</param>
-    public static async Task<IReadOnlyList<Latencies>> InTurnsAsync(
-        IReadOnlyList<Func<int, Task>> ways,
+    public static async Task<IReadOnlyList<Latencies>> MeasureInterleavedAsync(
+        IReadOnlyList<Func<int, Task>> senders,
         CancellationToken cancellationToken,
         int messages = Messages
     )
     {
         // The mesh needs a heartbeat to form.
         await Task.Delay(TimeSpan.FromSeconds(3), cancellationToken);
-        var latencies = ways.Select(_ => new Latencies()).ToList();
+        var latencies = senders.Select(_ => new Latencies()).ToList();
         for (var i = 0; i < messages; i++)
         {
-            foreach (var (way, sendAsync) in i % 2 == 0 ? ways.Index() : ways.Index().Reverse())
+            foreach (var (sender, sendAsync) in i % 2 == 0 ? senders.Index() : senders.Index().Reverse())
             {
                 var start = Stopwatch.GetTimestamp();
                 await sendAsync(i);
-                latencies[way].Add(Stopwatch.GetElapsedTime(start));
-                await Task.Delay(Pause / ways.Count, cancellationToken);
+                latencies[sender].Add(Stopwatch.GetElapsedTime(start));
+                await Task.Delay(MessageInterval / senders.Count, cancellationToken);
             }
         }
 

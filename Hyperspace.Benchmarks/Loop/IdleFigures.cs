@@ -6,8 +6,8 @@ namespace Hyperspace.Benchmarks.Loop;
 /// <summary>Measures the CPU time and memory of an idle peer with one neighbor.</summary>
 internal static class IdleFigures
 {
-    private static readonly TimeSpan AfterStart = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan AfterCalls = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan DelayAfterStart = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DelayAfterCalls = TimeSpan.FromMinutes(4);
 
     /// <summary>Measures the peer after startup and again after a series of calls. Takes eight minutes.</summary>
     /// <param name="program">The build's <c>hyperspace.dll</c>, or null for the current build.</param>
@@ -20,10 +20,10 @@ internal static class IdleFigures
         {
             await using var provider = await ChildPeer.StartAsync(Options("provider", null), cancellationToken);
             await using var caller = await ChildPeer.StartAsync(Options("caller", provider.Listen), cancellationToken);
-            var afterStart = await AfterStartAsync(caller, cancellationToken);
-            await LoopScenario.CallsAsync(provider, caller, directory, cancellationToken);
-            await Task.Delay(AfterCalls, cancellationToken);
-            return [.. afterStart, .. Memory(caller, "the caller four minutes after 10,000 calls")];
+            var afterStart = await MeasureAfterStartAsync(caller, cancellationToken);
+            await LoopScenario.MeasureCallsAsync(provider, caller, directory, cancellationToken);
+            await Task.Delay(DelayAfterCalls, cancellationToken);
+            return [.. afterStart, .. MeasureMemory(caller, "the caller four minutes after 10,000 calls")];
         }
         finally
         {
@@ -34,39 +34,39 @@ internal static class IdleFigures
     /// <summary>
     /// Measures the first and third minutes separately, because in the first minute the runtime is still recompiling code that startup and timers call often.
     /// </summary>
-    private static async Task<IReadOnlyList<Figure>> AfterStartAsync(ChildPeer peer, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<Figure>> MeasureAfterStartAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
-        await Task.Delay(AfterStart, cancellationToken);
-        var (first, memory) = (await MinuteAsync(), Memory(peer, "an idle peer").ToList());
-        await MinuteAsync();
+        await Task.Delay(DelayAfterStart, cancellationToken);
+        var (first, memory) = (await MeasureMinuteAsync(), MeasureMemory(peer, "an idle peer").ToList());
+        await MeasureMinuteAsync();
         return
         [
             new Figure("CPU time of an idle peer in its first minute", first, "ms"),
-            new Figure("CPU time of an idle peer in its third minute", await MinuteAsync(), "ms"),
+            new Figure("CPU time of an idle peer in its third minute", await MeasureMinuteAsync(), "ms"),
             .. memory,
         ];
 
-        async Task<double> MinuteAsync()
+        async Task<double> MeasureMinuteAsync()
         {
-            var before = LoopScenario.ProcessorMs(peer);
+            var before = LoopScenario.GetCpuMs(peer);
             await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
-            return LoopScenario.ProcessorMs(peer) - before;
+            return LoopScenario.GetCpuMs(peer) - before;
         }
     }
 
     /// <summary>
     /// Returns the working set. On Linux, also returns the working set without the pages of program files, which the operating system can reclaim.
     /// </summary>
-    public static IEnumerable<Figure> Memory(ChildPeer peer, string of)
+    public static IEnumerable<Figure> MeasureMemory(ChildPeer peer, string of)
     {
-        yield return new Figure($"working set of {of}", LoopScenario.WorkingSetMiB(peer), "MiB");
+        yield return new Figure($"working set of {of}", LoopScenario.GetWorkingSetMiB(peer), "MiB");
         if (OperatingSystem.IsLinux())
         {
-            var own = File.ReadLines($"/proc/{peer.ProcessId}/status")
+            var privateKiB = File.ReadLines($"/proc/{peer.ProcessId}/status")
                 .Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
                 .Where(words => words is ["RssAnon:" or "RssShmem:", _, "kB"])
                 .Sum(words => long.Parse(words[1], CultureInfo.InvariantCulture));
-            yield return new Figure($"working set of {of}, excluding program files", own / 1024.0, "MiB");
+            yield return new Figure($"working set of {of}, excluding program files", privateKiB / 1024.0, "MiB");
         }
     }
 }

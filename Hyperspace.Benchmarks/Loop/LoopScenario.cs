@@ -15,44 +15,44 @@ internal static class LoopScenario
 
     private const int Warmup = 200;
     private const int Calls = 1000;
-    private const int PaidAtOnce = 64;
-    private const int PaidOfEach = 100;
+    private const int ConcurrentPaidCallers = 64;
+    private const int PaidCallsPerCaller = 100;
 
     /// <summary>The names of the parts that can be measured individually. Startup time is always measured.</summary>
     public static readonly IReadOnlyList<string> PartNames = [Idle, "calls", "sessions", Gossip, "capabilities"];
 
-    public static async Task<LoopReport> RunAsync(TimeSpan duration, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<FigureReport> RunAsync(TimeSpan duration, Action<string> progress, CancellationToken cancellationToken)
     {
-        var figures = await MeasureAsync(program: null, [], duration, tell, cancellationToken);
-        tell(Idle);
+        var figures = await MeasureAsync(program: null, [], duration, progress, cancellationToken);
+        progress(Idle);
         var idle = await IdleFigures.MeasureAsync(program: null, cancellationToken);
-        tell("signatures");
-        return new LoopReport([.. figures, .. idle, SignatureFigures.Envelope(duration)]);
+        progress("signatures");
+        return new FigureReport([.. figures, .. idle, SignatureFigures.MeasureEnvelope(duration)]);
     }
 
     /// <summary>Measures the peers of one build, excluding <see cref="IdleFigures"/>.</summary>
     /// <param name="program">The build's <c>hyperspace.dll</c>, or null for the current build.</param>
     /// <param name="parts">A subset of <see cref="PartNames"/>, or an empty collection for all parts.</param>
     /// <param name="duration">The duration of each throughput measurement.</param>
-    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="progress">Receives progress messages.</param>
     /// <param name="cancellationToken">Cancels the measurement.</param>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(
         string? program,
         IReadOnlyCollection<string> parts,
         TimeSpan duration,
-        Action<string> tell,
+        Action<string> progress,
         CancellationToken cancellationToken
     )
     {
-        bool Has(string part)
+        bool BeginPart(string part)
         {
-            var isWanted = parts.Count == 0 || parts.Contains(part);
-            if (isWanted)
+            var isSelected = parts.Count == 0 || parts.Contains(part);
+            if (isSelected)
             {
-                tell(part);
+                progress(part);
             }
 
-            return isWanted;
+            return isSelected;
         }
 
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
@@ -70,30 +70,30 @@ internal static class LoopScenario
             figures.Add(new Figure("startup time, new data directory", (provider.StartUp + caller.StartUp).TotalMilliseconds / 2, "ms"));
 
             // // Measure memory before the time-limited parts. A faster build does more work in them and would retain more data.
-            if (Has("calls"))
+            if (BeginPart("calls"))
             {
-                figures.AddRange(await CallsAsync(provider, caller, directory, cancellationToken));
-                figures.AddRange(IdleFigures.Memory(caller, "the caller after 10,000 calls"));
+                figures.AddRange(await MeasureCallsAsync(provider, caller, directory, cancellationToken));
+                figures.AddRange(IdleFigures.MeasureMemory(caller, "the caller after 10,000 calls"));
             }
 
-            if (Has("sessions"))
+            if (BeginPart("sessions"))
             {
-                var (alone, _) = await SessionsPerSecondAsync(caller, 1, duration, cancellationToken);
+                var (alone, _) = await MeasureSessionsAsync(caller, 1, duration, cancellationToken);
                 figures.Add(new Figure("session begin + end, sequential", alone, "/s"));
-                var (perSecond, processorMs) = await SessionsPerSecondAsync(caller, 16, duration, cancellationToken);
+                var (perSecond, cpuMs) = await MeasureSessionsAsync(caller, 16, duration, cancellationToken);
                 figures.Add(new Figure("session begin + end, 16 concurrent", perSecond, "/s"));
-                figures.Add(new Figure("peer CPU time per session, 16 concurrent", processorMs, "ms"));
+                figures.Add(new Figure("peer CPU time per session, 16 concurrent", cpuMs, "ms"));
             }
 
-            if (Has(Gossip))
+            if (BeginPart(Gossip))
             {
                 using var pair = await GossipFigures.SubscribeAsync(provider, caller, cancellationToken);
                 figures.AddRange((await GossipFigures.MeasureAsync([pair], cancellationToken))[0]);
             }
 
-            if (Has("capabilities"))
+            if (BeginPart("capabilities"))
             {
-                figures.AddRange(await CapabilityFigures.ReceivedAsync(caller, cancellationToken));
+                figures.AddRange(await CapabilityFigures.MeasureReceiveAsync(caller, cancellationToken));
             }
 
             return figures;
@@ -105,7 +105,7 @@ internal static class LoopScenario
     }
 
     /// <summary>Measures 10,000 calls, consisting of free local calls, free remote calls and paid calls.</summary>
-    public static async Task<IReadOnlyList<Figure>> CallsAsync(
+    public static async Task<IReadOnlyList<Figure>> MeasureCallsAsync(
         ChildPeer provider,
         ChildPeer caller,
         DirectoryInfo directory,
@@ -115,37 +115,37 @@ internal static class LoopScenario
         var documents = directory.CreateSubdirectory("documents").FullName;
         await File.WriteAllTextAsync(Path.Combine(documents, "page.md"), "# Page\n\nA quick brown fox jumps over the lazy dog.\n", cancellationToken);
         var local = await RegisterAsync(caller, "local-search", documents, 0, cancellationToken);
-        var figures = new List<Figure>(await InvokeAsync(caller, "tool.invoke, local, free", local, cancellationToken));
+        var figures = new List<Figure>(await MeasureInvokeAsync(caller, "tool.invoke, local, free", local, cancellationToken));
         var free = await RegisterAsync(provider, "free-search", documents, 0, cancellationToken);
         await DiscoverAsync(caller, free, cancellationToken);
-        figures.AddRange(await InvokeAsync(caller, "tool.invoke, remote, free", free, cancellationToken));
+        figures.AddRange(await MeasureInvokeAsync(caller, "tool.invoke, remote, free", free, cancellationToken));
         var priced = await RegisterAsync(provider, "priced-search", documents, 0.0001m, cancellationToken);
         await DiscoverAsync(caller, priced, cancellationToken);
-        figures.AddRange(await InvokeAsync(caller, "tool.invoke, remote, paid by voucher", priced, cancellationToken));
-        figures.Add(await PaidPerSecondAsync(caller, priced, PaidOfEach, cancellationToken));
+        figures.AddRange(await MeasureInvokeAsync(caller, "tool.invoke, remote, paid by voucher", priced, cancellationToken));
+        figures.Add(await MeasurePaidThroughputAsync(caller, priced, PaidCallsPerCaller, cancellationToken));
         return figures;
     }
 
-    public static double WorkingSetMiB(ChildPeer peer)
+    public static double GetWorkingSetMiB(ChildPeer peer)
     {
         using var process = Process.GetProcessById(peer.ProcessId);
         return process.WorkingSet64 / (1024.0 * 1024.0);
     }
 
-    public static double ProcessorMs(ChildPeer peer)
+    public static double GetCpuMs(ChildPeer peer)
     {
         using var process = Process.GetProcessById(peer.ProcessId);
         return process.TotalProcessorTime.TotalMilliseconds;
     }
 
-    public static async Task<(double PerSecond, double ProcessorMs)> SessionsPerSecondAsync(
+    public static async Task<(double PerSecond, double ProcessorMs)> MeasureSessionsAsync(
         ChildPeer peer,
         int workers,
         TimeSpan duration,
         CancellationToken cancellationToken
     )
     {
-        async Task OneAsync()
+        async Task RunSessionAsync()
         {
             var session = await peer.Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }, cancellationToken);
             await peer.Api.CallAsync("state.end", new JsonObject { ["sessionId"] = session!["id"]!.DeepClone() }, cancellationToken);
@@ -153,10 +153,10 @@ internal static class LoopScenario
 
         for (var i = 0; i < Warmup / 2; i++)
         {
-            await OneAsync();
+            await RunSessionAsync();
         }
 
-        var (before, clock) = (ProcessorMs(peer), Stopwatch.StartNew());
+        var (before, clock) = (GetCpuMs(peer), Stopwatch.StartNew());
         var counts = await Task.WhenAll(
             Enumerable
                 .Range(0, workers)
@@ -165,14 +165,14 @@ internal static class LoopScenario
                     var count = 0;
                     while (clock.Elapsed < duration)
                     {
-                        await OneAsync();
+                        await RunSessionAsync();
                         count++;
                     }
 
                     return count;
                 })
         );
-        return (counts.Sum() / clock.Elapsed.TotalSeconds, (ProcessorMs(peer) - before) / counts.Sum());
+        return (counts.Sum() / clock.Elapsed.TotalSeconds, (GetCpuMs(peer) - before) / counts.Sum());
     }
 
     public static async Task<string> RegisterAsync(ChildPeer peer, string name, string folder, decimal price, CancellationToken cancellationToken)
@@ -217,9 +217,9 @@ internal static class LoopScenario
         throw new TimeoutException($"{toolId} was not discovered within 20 s.");
     }
 
-    public static async Task<IReadOnlyList<Figure>> InvokeAsync(ChildPeer peer, string name, string toolId, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> MeasureInvokeAsync(ChildPeer peer, string name, string toolId, CancellationToken cancellationToken)
     {
-        var session = await BeginAsync(peer, cancellationToken);
+        var session = await BeginSessionAsync(peer, cancellationToken);
         var latencies = new Latencies();
         for (var i = 0; i < Warmup + Calls; i++)
         {
@@ -235,7 +235,7 @@ internal static class LoopScenario
         return [new Figure(name + ", p50", latencies.Percentile(0.5), "ms"), new Figure(name + ", p99", latencies.Percentile(0.99), "ms")];
     }
 
-    public static async Task<string> BeginAsync(ChildPeer peer, CancellationToken cancellationToken)
+    public static async Task<string> BeginSessionAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         var budget = new JsonObject { ["budget"] = new JsonObject { ["max"] = 100 } };
         return (await peer.Api.CallAsync("state.begin", budget, cancellationToken))!["id"]!.GetValue<string>();
@@ -257,19 +257,19 @@ internal static class LoopScenario
     }
 
     /// <summary>Measures the throughput of concurrent paid calls. Each caller has its own session, and all vouchers belong to one channel.</summary>
-    public static async Task<Figure> PaidPerSecondAsync(ChildPeer peer, string toolId, int ofEach, CancellationToken cancellationToken)
+    public static async Task<Figure> MeasurePaidThroughputAsync(ChildPeer peer, string toolId, int callsPerCaller, CancellationToken cancellationToken)
     {
-        var sessions = await Task.WhenAll(Enumerable.Range(0, PaidAtOnce).Select(_ => BeginAsync(peer, cancellationToken)));
+        var sessions = await Task.WhenAll(Enumerable.Range(0, ConcurrentPaidCallers).Select(_ => BeginSessionAsync(peer, cancellationToken)));
         var clock = Stopwatch.StartNew();
         await Task.WhenAll(
             sessions.Select(async session =>
             {
-                for (var i = 0; i < ofEach; i++)
+                for (var i = 0; i < callsPerCaller; i++)
                 {
                     await InvokeOnceAsync(peer, toolId, session, i, cancellationToken);
                 }
             })
         );
-        return new Figure($"paid calls in sessions, {PaidAtOnce} concurrent", PaidAtOnce * ofEach / clock.Elapsed.TotalSeconds, "/s");
+        return new Figure($"paid calls in sessions, {ConcurrentPaidCallers} concurrent", ConcurrentPaidCallers * callsPerCaller / clock.Elapsed.TotalSeconds, "/s");
     }
 }

@@ -25,21 +25,21 @@ internal static class MatrixCommand
         command.SetAction(parsed =>
         {
             var queries = ToolQueries.Load(parsed.GetValue(data)!);
-            Action<string> tell = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
-            tell("ranking");
+            Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
+            progress("ranking");
             var figures = new List<Figure>();
             using (var quality = new RankingQuality(queries, parsed.GetValue(seed)))
             {
                 figures.AddRange(quality.Measure(Votes));
             }
 
-            foreach (var (capabilities, most) in ((int, double)[])[(10_000, 10), (100_000, 50)])
+            foreach (var (capabilities, maxMs) in ((int, double)[])[(10_000, 10), (100_000, 50)])
             {
-                tell($"latency at {capabilities} capabilities");
-                figures.AddRange(SearchLatency.Measure(queries, capabilities, most, parsed.GetValue(seed)));
+                progress($"latency at {capabilities} capabilities");
+                figures.AddRange(SearchLatency.Measure(queries, capabilities, maxMs, parsed.GetValue(seed)));
             }
 
-            var report = new LoopReport(figures);
+            var report = new FigureReport(figures);
             Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
             return figures.All(f => f.Met != false) ? 0 : 1;
         });

@@ -53,7 +53,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
             figures.AddRange(Evaluate(ranker, fusion.Best(withEmbedder: false), count));
         }
 
-        return [.. figures, .. new AnswerFloor(data, _split, Provider).OfFewTools(seed)];
+        return [.. figures, .. new MinScoreEvaluation(data, _split, Provider).MeasureSmallCatalog(seed)];
     }
 
     public void Dispose() => _store.Dispose();
@@ -67,14 +67,14 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
             for (var i = 0; i < RankerScores.Length; i++)
             {
                 var rank = RankerScores[i].Name.Contains("RRF", StringComparison.Ordinal)
-                    ? RankOf(ReciprocalRanks(candidates), $"{Provider}/{tool}")
-                    : RankOf([.. candidates.Select(c => new Scored(c.Capability, RankerScores[i].Score(c, mixture)))], $"{Provider}/{tool}");
+                    ? GetRank(FuseReciprocalRanks(candidates), $"{Provider}/{tool}")
+                    : GetRank([.. candidates.Select(c => new Scored(c.Capability, RankerScores[i].Score(c, mixture)))], $"{Provider}/{tool}");
                 gains[i] += rank is > 0 and <= 10 ? 1 / Math.Log2(1 + rank) : 0;
                 hits[i] += rank is > 0 and <= 5 ? 1 : 0;
             }
         }
 
-        var (discovered, answers) = new AnswerFloor(data, _split, Provider).Evaluate(ranker, mixture);
+        var (discovered, resultCount) = new MinScoreEvaluation(data, _split, Provider).Evaluate(ranker, mixture);
         var best = gains.SkipLast(2).Max() / _split.HeldOut.Length;
         for (var i = 0; i < RankerScores.Length; i++)
         {
@@ -83,7 +83,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         }
 
         yield return new Figure($"{votes} votes, tool.discover: nDCG@10", discovered, "");
-        yield return new Figure($"{votes} votes, tool.discover: tools per result, out of {data.Tools.Count}", answers, "");
+        yield return new Figure($"{votes} votes, tool.discover: tools per result, out of {data.Tools.Count}", resultCount, "");
         yield return new Figure(
             $"{votes} votes: fusion − tool.discover (which drops results below minScore), nDCG@10",
             (gains[^1] / _split.HeldOut.Length) - discovered,
@@ -99,7 +99,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
     }
 
     /// <summary>Computes naive reciprocal rank fusion, the sum of 1 / (60 + rank) over the rankers. This fusion dampens the learned signal.</summary>
-    private static List<Scored> ReciprocalRanks(IReadOnlyList<RankerScores> candidates)
+    private static List<Scored> FuseReciprocalRanks(IReadOnlyList<RankerScores> candidates)
     {
         var sums = candidates.ToDictionary(c => c.Capability, _ => 0.0, StringComparer.Ordinal);
         foreach (var ranker in RankerScores.Take(3))
@@ -119,9 +119,9 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         return [.. sums.Select(s => new Scored(s.Key, s.Value))];
     }
 
-    private static int RankOf(List<Scored> scored, string right)
+    private static int GetRank(List<Scored> scored, string right)
     {
-        var own = scored.Find(s => s.Capability == right);
-        return own.Score <= 0 ? 0 : 1 + scored.Count(s => s.Score > own.Score || (s.Score == own.Score && string.CompareOrdinal(s.Capability, right) < 0));
+        var correct = scored.Find(s => s.Capability == right);
+        return correct.Score <= 0 ? 0 : 1 + scored.Count(s => s.Score > correct.Score || (s.Score == correct.Score && string.CompareOrdinal(s.Capability, right) < 0));
     }
 }

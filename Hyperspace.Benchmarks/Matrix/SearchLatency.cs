@@ -19,7 +19,7 @@ internal static class SearchLatency
     private const int Authors = 16;
     private const int Outcomes = 4000;
 
-    public static IReadOnlyList<Figure> Measure(ToolQueries data, int capabilities, double mostMs, int seed)
+    public static IReadOnlyList<Figure> Measure(ToolQueries data, int capabilities, double maxMs, int seed)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
         try
@@ -34,7 +34,7 @@ internal static class SearchLatency
                 var (one, other, third) = (tools[random.Next(tools.Count)], tools[random.Next(tools.Count)], tools[random.Next(tools.Count)]);
                 var peer = $"peer{i / 20}";
                 state.Index.Put(
-                    new Capability($"{peer}/{one.Key}-{i}", "tool", $"{one.Key} {other.Key}", $"{Half(one.Value)} {Half(third.Value)}", [], peer),
+                    new Capability($"{peer}/{one.Key}-{i}", "tool", $"{one.Key} {other.Key}", $"{FirstHalf(one.Value)} {FirstHalf(third.Value)}", [], peer),
                     long.MaxValue
                 );
                 if (i % 2000 == 0)
@@ -69,7 +69,7 @@ internal static class SearchLatency
             return
             [
                 new Figure($"{name}, p50", latencies.Percentile(0.5), "ms"),
-                new Figure($"{name}, p99", latencies.Percentile(0.99), "ms", AtMost: mostMs),
+                new Figure($"{name}, p99", latencies.Percentile(0.99), "ms", AtMost: maxMs),
                 new Figure($"index one of {capabilities.ToString("#,0", CultureInfo.InvariantCulture)} capabilities, mean", perPut, "ms"),
             ];
         }
@@ -79,5 +79,5 @@ internal static class SearchLatency
         }
     }
 
-    private static string Half(string text) => text[..(text.Length / 2)];
+    private static string FirstHalf(string text) => text[..(text.Length / 2)];
 }

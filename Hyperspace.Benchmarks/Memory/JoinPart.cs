@@ -8,10 +8,10 @@ internal static class JoinPart
 {
     private const int Peers = 6;
     private const int Notes = 3_000;
-    private const int Copies = 3;
-    private static readonly TimeSpan MaxTime = TimeSpan.FromMinutes(3);
+    private const int ReplicationFactor = 3;
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
-    public static async Task<IReadOnlyList<Figure>> RunAsync(Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> RunAsync(Action<string> progress, CancellationToken cancellationToken)
     {
         await using var peers = await MemoryPeers.StartAsync(Peers, cancellationToken);
         await Parallel.ForEachAsync(
@@ -19,13 +19,13 @@ internal static class JoinPart
             new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellationToken },
             async (i, token) => await MemoryPeers.StoreAsync(peers[i % Peers], $"Note {i} of the day.", $"s{i}", token)
         );
-        tell("a seventh peer joins");
+        progress("a seventh peer joins");
         var joining = Stopwatch.StartNew();
         var joined = await peers.JoinAsync(cancellationToken);
-        var ideal = (double)Copies * Notes / (Peers + 1);
+        var ideal = (double)ReplicationFactor * Notes / (Peers + 1);
         var (held, since) = (0, Stopwatch.StartNew());
         var last = TimeSpan.Zero;
-        while (since.Elapsed < MaxTime && (held == 0 || since.Elapsed - last < TimeSpan.FromSeconds(5)))
+        while (since.Elapsed < Timeout && (held == 0 || since.Elapsed - last < TimeSpan.FromSeconds(5)))
         {
             var now = (await joined.Api.CallAsync("memory.status", null, cancellationToken))!["held"]!.GetValue<int>();
             (held, last) = now == held ? (held, last) : (now, since.Elapsed);

@@ -13,11 +13,11 @@ internal static class KillPart
     private const int Peers = 6;
     private const int NotesPerRound = 12;
 
-    public static async Task<IReadOnlyList<Figure>> RunAsync(int rounds, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> RunAsync(int rounds, Action<string> progress, CancellationToken cancellationToken)
     {
         await using var peers = await MemoryPeers.StartAsync(Peers, cancellationToken);
-        var one = await KillAsync(peers, rounds, 1, tell, cancellationToken);
-        var two = await KillAsync(peers, Math.Max(1, rounds / 3), 2, tell, cancellationToken);
+        var one = await KillAsync(peers, rounds, 1, progress, cancellationToken);
+        var two = await KillAsync(peers, Math.Max(1, rounds / 3), 2, progress, cancellationToken);
         return
         [
             new Figure($"acknowledged notes not found, one of {Peers} peers killed, {rounds} rounds", one.Missing, $"of {one.Notes}", AtMost: 0),
@@ -30,7 +30,7 @@ internal static class KillPart
         MemoryPeers peers,
         int rounds,
         int killed,
-        Action<string> tell,
+        Action<string> progress,
         CancellationToken cancellationToken
     )
     {
@@ -56,31 +56,31 @@ internal static class KillPart
             for (var i = 0; i < stored.Length; i++)
             {
                 var reader = readers[(round + i) % readers.Count];
-                if (!await FindsAsync(reader, stored[i], cancellationToken))
+                if (!await IsFoundAsync(reader, stored[i], cancellationToken))
                 {
                     missing++;
-                    lost += await FindsLaterAsync(reader, stored[i], cancellationToken) ? 0 : 1;
+                    lost += await IsFoundEventuallyAsync(reader, stored[i], cancellationToken) ? 0 : 1;
                 }
             }
 
-            tell($"{killed} killed, round {round + 1}: {missing} of {notes} notes not found");
+            progress($"{killed} killed, round {round + 1}: {missing} of {notes} notes not found");
             foreach (var victim in victims)
             {
                 await peers.RestartAsync(victim, cancellationToken);
             }
 
-            await peers.SettledAsync(cancellationToken);
+            await peers.WaitUntilSettledAsync(cancellationToken);
         }
 
         return (notes, missing, lost);
     }
 
     /// <summary>Retries the search for up to a minute, while a peer that has the note replicates it to the other replicas.</summary>
-    private static async Task<bool> FindsLaterAsync(ChildPeer reader, (string Word, string Id) note, CancellationToken cancellationToken)
+    private static async Task<bool> IsFoundEventuallyAsync(ChildPeer reader, (string Word, string Id) note, CancellationToken cancellationToken)
     {
         for (var since = Stopwatch.StartNew(); since.Elapsed < TimeSpan.FromMinutes(1); )
         {
-            if (await FindsAsync(reader, note, cancellationToken))
+            if (await IsFoundAsync(reader, note, cancellationToken))
             {
                 return true;
             }
@@ -91,6 +91,6 @@ internal static class KillPart
         return false;
     }
 
-    private static async Task<bool> FindsAsync(ChildPeer reader, (string Word, string Id) note, CancellationToken cancellationToken) =>
+    private static async Task<bool> IsFoundAsync(ChildPeer reader, (string Word, string Id) note, CancellationToken cancellationToken) =>
         (await MemoryPeers.RecallAsync(reader, note.Word, 10, cancellationToken)).Contains(note.Id);
 }

@@ -12,54 +12,54 @@ namespace Hyperspace.Benchmarks.Memory;
 internal static class LatencyPart
 {
     private const int Peers = 6;
-    private const int Questions = 300;
+    private const int QueryCount = 300;
     private const int NotesPerSession = 50;
 
     // // The number of notes stored through the API. The other notes are written before the peers start.
-    private const int Stored = 10_000;
+    private const int NotesStoredViaApi = 10_000;
     private const int Vocabulary = 20_000;
     private const int Stopwords = 60;
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(30);
 
-    public static async Task<IReadOnlyList<Figure>> RunAsync(int notes, DirectoryInfo? keep, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> RunAsync(int notes, DirectoryInfo? keep, Action<string> progress, CancellationToken cancellationToken)
     {
         var random = new Random(1);
-        var texts = Enumerable.Range(0, notes + Stored).Select(_ => Text(random, 24)).ToList();
+        var texts = Enumerable.Range(0, notes + NotesStoredViaApi).Select(_ => GenerateText(random, 24)).ToList();
         var sessions = texts.Take(notes).Chunk(NotesPerSession).Select((some, i) => ($"s{i}", (IReadOnlyList<string>)some)).ToList();
-        var wereKept = keep is not null && Directory.Exists(Path.Combine(keep.FullName, "peer0"));
-        await using var peers = await MemoryPeers.StartAsync(Peers, directories => StoredNotes.WriteAsync(directories, sessions), keep, cancellationToken);
-        await peers.SettledAsync(cancellationToken, notes * MemoryLimits.Copies);
-        tell($"{notes:N0} notes loaded");
-        var storesPerSecond = wereKept ? (double?)null : await StoreAsync(peers, texts[notes..], cancellationToken);
-        using var file = Index(texts);
+        var isDataReused = keep is not null && Directory.Exists(Path.Combine(keep.FullName, "peer0"));
+        await using var peers = await MemoryPeers.StartAsync(Peers, directories => NoteSeeder.WriteAsync(directories, sessions), keep, cancellationToken);
+        await peers.WaitUntilSettledAsync(cancellationToken, notes * MemoryLimits.Copies);
+        progress($"{notes:N0} notes loaded");
+        var storesPerSecond = isDataReused ? (double?)null : await StoreAsync(peers, texts[notes..], cancellationToken);
+        using var file = CreateIndex(texts);
         var (ours, theirs) = (new List<double>(), new List<double>());
         // // Warm up until the code is fully optimized and the replicas have synchronized the new notes.
         for (var warm = Stopwatch.StartNew(); warm.Elapsed < WarmUp; )
         {
-            await MemoryPeers.RecallAsync(peers[random.Next(Peers)], Text(random, 6), 10, cancellationToken);
+            await MemoryPeers.RecallAsync(peers[random.Next(Peers)], GenerateText(random, 6), 10, cancellationToken);
         }
 
-        var (watch, before) = (new Stopwatch(), ProcessorTime(peers));
-        for (var i = 0; i < Questions; i++)
+        var (watch, before) = (new Stopwatch(), GetCpuTime(peers));
+        for (var i = 0; i < QueryCount; i++)
         {
-            var question = Text(random, 6);
+            var query = GenerateText(random, 6);
             watch.Restart();
-            await MemoryPeers.RecallAsync(peers[i % Peers], question, 10, cancellationToken);
+            await MemoryPeers.RecallAsync(peers[i % Peers], query, 10, cancellationToken);
             ours.Add(watch.Elapsed.TotalMilliseconds);
             watch.Restart();
-            Search(file, question);
+            Search(file, query);
             theirs.Add(watch.Elapsed.TotalMilliseconds);
         }
 
-        var processorTime = (ProcessorTime(peers) - before).TotalMilliseconds / Questions;
+        var cpuTime = (GetCpuTime(peers) - before).TotalMilliseconds / QueryCount;
         ours.Sort();
         theirs.Sort();
         return
         [
-            new Figure($"memory.recall over {Peers} peers with {notes / 2:N0} notes each, p50", ours[Questions / 2], "ms", AtMost: 10),
-            new Figure("memory.recall compared with one database, p50", ours[Questions / 2], "ms", theirs[Questions / 2], "SQLite FTS5", RatioAtMost: 15),
-            new Figure("memory.recall compared with one database, p99", ours[Questions * 99 / 100], "ms", theirs[Questions * 99 / 100], "SQLite FTS5"),
-            new Figure("memory.recall, CPU time of all peers per query", processorTime, "ms"),
+            new Figure($"memory.recall over {Peers} peers with {notes / 2:N0} notes each, p50", ours[QueryCount / 2], "ms", AtMost: 10),
+            new Figure("memory.recall compared with one database, p50", ours[QueryCount / 2], "ms", theirs[QueryCount / 2], "SQLite FTS5", RatioAtMost: 15),
+            new Figure("memory.recall compared with one database, p99", ours[QueryCount * 99 / 100], "ms", theirs[QueryCount * 99 / 100], "SQLite FTS5"),
+            new Figure("memory.recall, CPU time of all peers per query", cpuTime, "ms"),
             .. storesPerSecond is { } stores ? [new Figure("memory.store, 64 concurrent", stores, "/s")] : Array.Empty<Figure>(),
         ];
     }
@@ -82,7 +82,7 @@ internal static class LatencyPart
         return texts.Count / watch.Elapsed.TotalSeconds;
     }
 
-    private static TimeSpan ProcessorTime(MemoryPeers peers) =>
+    private static TimeSpan GetCpuTime(MemoryPeers peers) =>
         TimeSpan.FromTicks(
             peers.Running.Sum(peer =>
             {
@@ -92,13 +92,13 @@ internal static class LatencyPart
         );
 
     // // Word frequencies follow Zipf's law, as in natural language: the n-th word has a share of 1/n. The most frequent words are skipped as stop words.
-    private static string Text(Random random, int words) =>
+    private static string GenerateText(Random random, int words) =>
         string.Join(
             ' ',
             Enumerable.Range(0, words).Select(_ => "w" + (int)(Stopwords * Math.Exp(random.NextDouble() * Math.Log((double)Vocabulary / Stopwords))))
         );
 
-    private static SqliteConnection Index(IReadOnlyList<string> texts)
+    private static SqliteConnection CreateIndex(IReadOnlyList<string> texts)
     {
         var file = new SqliteConnection("Data Source=:memory:");
         file.Open();
@@ -117,11 +117,11 @@ internal static class LatencyPart
         return file;
     }
 
-    private static void Search(SqliteConnection file, string question)
+    private static void Search(SqliteConnection file, string query)
     {
         using var command = file.CreateCommand();
         command.CommandText = "SELECT text FROM notes WHERE notes MATCH $match ORDER BY rank LIMIT 10";
-        command.Parameters.AddWithValue("$match", string.Join(" OR ", question.Split(' ')));
+        command.Parameters.AddWithValue("$match", string.Join(" OR ", query.Split(' ')));
         using var reader = command.ExecuteReader();
         while (reader.Read()) { }
     }

@@ -17,27 +17,27 @@ internal static partial class LocomoPart
 {
     private const int Peers = 6;
     private const int MaxTries = 10;
-    private static readonly int[] Places = [1, 5, 10, 25];
+    private static readonly int[] Cutoffs = [1, 5, 10, 25];
 
     // // A response that took this long has timed out waiting for the embedding model.
-    private static readonly TimeSpan Late = NoteReader.Patience * 0.9;
+    private static readonly TimeSpan EmbedderTimeoutThreshold = NoteReader.Patience * 0.9;
 
     /// <summary>Runs the benchmark on every conversation in the folder.</summary>
     /// <param name="data">The folder that contains the conversations.</param>
     /// <param name="embedder">The peers' embedding model, or null to use no model.</param>
-    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="progress">Receives progress messages.</param>
     /// <param name="cancellationToken">Cancels the benchmark.</param>
-    public static async Task<IReadOnlyList<Figure>> RunAsync(DirectoryInfo data, string? embedder, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> RunAsync(DirectoryInfo data, string? embedder, Action<string> progress, CancellationToken cancellationToken)
     {
-        var (network, single, questions, late) = (new double[Places.Length], new double[Places.Length], 0, 0);
+        var (network, single, questions, late) = (new double[Cutoffs.Length], new double[Cutoffs.Length], 0, 0);
         using var stemmer = new Stemmer();
         var words = new NoteWords(stemmer);
         foreach (var file in data.GetFiles("*.json", SearchOption.AllDirectories).OrderBy(file => file.Name, StringComparer.Ordinal))
         {
             var conversation = Conversation.Read(StrictJson.ParseNode(await File.ReadAllTextAsync(file.FullName, cancellationToken))!);
-            tell($"{file.Name}: {conversation.Turns.Count} turns, {conversation.Questions.Count} questions");
+            progress($"{file.Name}: {conversation.Turns.Count} turns, {conversation.Questions.Count} questions");
             await using var peers = await MemoryPeers.StartAsync(Peers, cancellationToken, embedder is null ? [] : ["--embedder", embedder]);
-            var (turnOf, index) = (new Dictionary<string, string>(StringComparer.Ordinal), new MemoryIndex());
+            var (turnIds, index) = (new Dictionary<string, string>(StringComparer.Ordinal), new MemoryIndex());
             var sessions = conversation.Turns.GroupBy(turn => turn.Session, StringComparer.Ordinal).ToList();
             await Parallel.ForEachAsync(
                 sessions,
@@ -47,9 +47,9 @@ internal static partial class LocomoPart
                     foreach (var turn in session)
                     {
                         var (id, _) = await MemoryPeers.StoreAsync(peers[0], turn.Text, turn.Session, token);
-                        lock (turnOf)
+                        lock (turnIds)
                         {
-                            turnOf[id] = turn.Id;
+                            turnIds[id] = turn.Id;
                         }
                     }
                 }
@@ -70,37 +70,37 @@ internal static partial class LocomoPart
             {
                 var peer = peers[questions++ % Peers];
                 IReadOnlyList<string> found;
-                var (asking, tries) = (Stopwatch.StartNew(), 0);
+                var (stopwatch, tries) = (Stopwatch.StartNew(), 0);
                 do
                 {
-                    asking.Restart();
-                    found = await MemoryPeers.RecallAsync(peer, question.Text, Places[^1], cancellationToken);
-                } while (embedder is not null && asking.Elapsed > Late && ++tries < MaxTries);
+                    stopwatch.Restart();
+                    found = await MemoryPeers.RecallAsync(peer, question.Text, Cutoffs[^1], cancellationToken);
+                } while (embedder is not null && stopwatch.Elapsed > EmbedderTimeoutThreshold && ++tries < MaxTries);
 
                 late += tries == MaxTries ? 1 : 0;
-                Add(network, [.. found.Select(id => turnOf[id])], question);
+                Add(network, [.. found.Select(id => turnIds[id])], question);
                 var terms = words.OfQuestion(question.Text);
-                Add(single, [.. index.Search(terms, _ => true, Places[^1]).Rank(Places[^1]).Select(ranked => ranked.Candidate.Id)], question);
+                Add(single, [.. index.Search(terms, _ => true, Cutoffs[^1]).Rank(Cutoffs[^1]).Select(ranked => ranked.Candidate.Id)], question);
             }
 
-            tell(
+            progress(
                 $"so far R@5 {network[1] / questions:0.000}, R@10 {network[2] / questions:0.000}; single index {single[1] / questions:0.000}, "
                     + $"{single[2] / questions:0.000}"
             );
         }
 
-        double?[] bars = embedder is null ? [null, 0.67, 0.77, null] : [null, 0.72, 0.81, null];
+        double?[] targets = embedder is null ? [null, 0.67, 0.77, null] : [null, 0.72, 0.81, null];
         List<Figure> figures =
         [
-            .. Places.Select(
-                (place, i) =>
+            .. Cutoffs.Select(
+                (cutoff, i) =>
                     new Figure(
-                        $"LoCoMo, {questions} questions{(embedder is null ? "" : ", with a model")}: evidence in the top {place}",
+                        $"LoCoMo, {questions} questions{(embedder is null ? "" : ", with a model")}: evidence in the top {cutoff}",
                         Math.Round(network[i] / questions, 3),
                         "",
                         Math.Round(single[i] / questions, 3),
                         "single lexical index",
-                        AtLeast: bars[i]
+                        AtLeast: targets[i]
                     )
             ),
         ];
@@ -108,7 +108,7 @@ internal static partial class LocomoPart
             embedder is null
                 ? new Figure(
                     "LoCoMo, maximum difference from a single index",
-                    Math.Round(Places.Select((_, i) => Math.Abs(network[i] - single[i]) / questions).Max(), 4),
+                    Math.Round(Cutoffs.Select((_, i) => Math.Abs(network[i] - single[i]) / questions).Max(), 4),
                     "",
                     AtMost: 0.01
                 )
@@ -119,9 +119,9 @@ internal static partial class LocomoPart
 
     private static void Add(double[] sums, IReadOnlyList<string> found, Question question)
     {
-        for (var i = 0; i < Places.Length; i++)
+        for (var i = 0; i < Cutoffs.Length; i++)
         {
-            sums[i] += (double)question.Evidence.Count(found.Take(Places[i]).Contains) / question.Evidence.Count;
+            sums[i] += (double)question.Evidence.Count(found.Take(Cutoffs[i]).Contains) / question.Evidence.Count;
         }
     }
 
@@ -133,8 +133,8 @@ internal static partial class LocomoPart
     {
         public static Conversation Read(JsonNode file)
         {
-            var said = (file["conversation"] ?? file).AsObject();
-            var turns = said.Select(part => (part.Value, Session: SessionName().Match(part.Key)))
+            var conversation = (file["conversation"] ?? file).AsObject();
+            var turns = conversation.Select(part => (part.Value, Session: SessionName().Match(part.Key)))
                 .Where(part => part.Session.Success)
                 .OrderBy(part => int.Parse(part.Session.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture))
                 .SelectMany(part =>

@@ -40,39 +40,39 @@ internal static class MemoryCommand
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
-                Action<string> tell = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
-                var parts = parsed.GetValue(only) is { Length: > 0 } some ? some : Parts;
+                Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
+                var parts = parsed.GetValue(only) is { Length: > 0 } selected ? selected : Parts;
                 var figures = new List<Figure>();
                 if (parts.Contains("locomo") && parsed.GetValue(data) is { } conversations)
                 {
-                    figures.AddRange(await LocomoPart.RunAsync(conversations, parsed.GetValue(embedder), tell, cancellationToken));
+                    figures.AddRange(await LocomoPart.RunAsync(conversations, parsed.GetValue(embedder), progress, cancellationToken));
                 }
 
                 if (parts.Contains("latency"))
                 {
-                    figures.AddRange(await LatencyPart.RunAsync(parsed.GetValue(notes), parsed.GetValue(keep), tell, cancellationToken));
+                    figures.AddRange(await LatencyPart.RunAsync(parsed.GetValue(notes), parsed.GetValue(keep), progress, cancellationToken));
                 }
 
                 if (parts.Contains("kill"))
                 {
-                    figures.AddRange(await KillPart.RunAsync(parsed.GetValue(rounds), tell, cancellationToken));
+                    figures.AddRange(await KillPart.RunAsync(parsed.GetValue(rounds), progress, cancellationToken));
                 }
 
                 if (parts.Contains("join"))
                 {
-                    figures.AddRange(await JoinPart.RunAsync(tell, cancellationToken));
+                    figures.AddRange(await JoinPart.RunAsync(progress, cancellationToken));
                 }
 
                 var table = "";
                 if (parts.Contains("sim"))
                 {
-                    var rows = SimulationPart.Run(tell);
+                    var rows = SimulationPart.Run(progress);
                     table = SimulationPart.ToMarkdown(rows) + "\n";
-                    figures.AddRange(parsed.GetValue(json) ? SimulationPart.Figures(rows) : []);
+                    figures.AddRange(parsed.GetValue(json) ? SimulationPart.ToFigures(rows) : []);
                     figures.AddRange(CaptureSimulation.Run());
                 }
 
-                var report = new LoopReport(figures);
+                var report = new FigureReport(figures);
                 Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : table + report.ToMarkdown());
                 return figures.All(f => f.Met != false) ? 0 : 1;
             }

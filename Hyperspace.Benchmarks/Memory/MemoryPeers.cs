@@ -8,16 +8,16 @@ namespace Hyperspace.Benchmarks.Memory;
 /// <summary>A group of peer processes that share a distributed memory.</summary>
 internal sealed class MemoryPeers : IAsyncDisposable
 {
-    private static readonly TimeSpan MaxSettling = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromMinutes(2);
     private readonly DirectoryInfo _directory;
-    private readonly bool _isKept;
+    private readonly bool _isPersistent;
     private readonly List<ChildPeer> _peers = [];
     private readonly IReadOnlyList<string> _arguments;
 
-    private MemoryPeers(IReadOnlyList<string> arguments, DirectoryInfo? kept)
+    private MemoryPeers(IReadOnlyList<string> arguments, DirectoryInfo? persistentDirectory)
     {
-        (_arguments, _isKept) = (arguments, kept is not null);
-        _directory = kept ?? Directory.CreateTempSubdirectory("hyperspace-bench-memory-");
+        (_arguments, _isPersistent) = (arguments, persistentDirectory is not null);
+        _directory = persistentDirectory ?? Directory.CreateTempSubdirectory("hyperspace-bench-memory-");
     }
 
     /// <summary>The peers that are running.</summary>
@@ -33,21 +33,21 @@ internal sealed class MemoryPeers : IAsyncDisposable
     /// <summary>Starts peers whose data directories are preloaded with notes.</summary>
     /// <param name="count">The number of peers.</param>
     /// <param name="prepare">Writes the notes into the given data directories.</param>
-    /// <param name="kept">The directory in which the peers' data is retained and reused by later runs, or null to use a temporary directory.</param>
+    /// <param name="persistentDirectory">The directory in which the peers' data is retained and reused by later runs, or null to use a temporary directory.</param>
     /// <param name="cancellationToken">Cancels the startup.</param>
     /// <param name="arguments">Additional arguments for <c>start</c>.</param>
     public static async Task<MemoryPeers> StartAsync(
         int count,
         Func<IReadOnlyList<string>, Task> prepare,
-        DirectoryInfo? kept,
+        DirectoryInfo? persistentDirectory,
         CancellationToken cancellationToken,
         params IReadOnlyList<string> arguments
     )
     {
-        var peers = new MemoryPeers(arguments, kept);
-        if (!Directory.Exists(peers.DirectoryOf(0)))
+        var peers = new MemoryPeers(arguments, persistentDirectory);
+        if (!Directory.Exists(peers.GetDirectory(0)))
         {
-            await prepare([.. Enumerable.Range(0, count).Select(peers.DirectoryOf)]);
+            await prepare([.. Enumerable.Range(0, count).Select(peers.GetDirectory)]);
         }
 
         for (var i = 0; i < count; i++)
@@ -55,7 +55,7 @@ internal sealed class MemoryPeers : IAsyncDisposable
             await peers.JoinAsync(cancellationToken);
         }
 
-        await peers.SettledAsync(cancellationToken);
+        await peers.WaitUntilSettledAsync(cancellationToken);
         return peers;
     }
 
@@ -78,20 +78,20 @@ internal sealed class MemoryPeers : IAsyncDisposable
     /// <summary>
     /// Waits until all running peers have discovered each other as replicas, and their vnodes hold at least the given number of notes in total.
     /// </summary>
-    public async Task SettledAsync(CancellationToken cancellationToken, int notes = 0)
+    public async Task WaitUntilSettledAsync(CancellationToken cancellationToken, int notes = 0)
     {
         var since = Stopwatch.StartNew();
         while (true)
         {
-            var states = await Task.WhenAll(Running.Select(peer => StateAsync(peer, cancellationToken)));
+            var states = await Task.WhenAll(Running.Select(peer => GetStatusAsync(peer, cancellationToken)));
             if (states.All(state => state.Holders >= Running.Count) && states.Sum(state => state.Held) >= notes)
             {
                 return;
             }
 
-            if (since.Elapsed > MaxSettling)
+            if (since.Elapsed > SettleTimeout)
             {
-                throw new TimeoutException($"The peers did not load all notes or discover each other within {MaxSettling}: {string.Join(", ", states)}.");
+                throw new TimeoutException($"The peers did not load all notes or discover each other within {SettleTimeout}: {string.Join(", ", states)}.");
             }
 
             await Task.Delay(100, cancellationToken);
@@ -114,16 +114,16 @@ internal sealed class MemoryPeers : IAsyncDisposable
     /// <summary>Searches the network and returns the IDs of the matching notes, best match first.</summary>
     public static async Task<IReadOnlyList<string>> RecallAsync(ChildPeer peer, string query, int limit, CancellationToken cancellationToken)
     {
-        var question = new JsonObject
+        var request = new JsonObject
         {
             ["query"] = query,
             ["scope"] = "network",
             ["limit"] = limit,
         };
-        return [.. (await peer.Api.CallAsync("memory.recall", question, cancellationToken))!.AsArray().Select(note => note!["id"]!.GetValue<string>())];
+        return [.. (await peer.Api.CallAsync("memory.recall", request, cancellationToken))!.AsArray().Select(note => note!["id"]!.GetValue<string>())];
     }
 
-    private static async Task<(int Holders, int Held)> StateAsync(ChildPeer peer, CancellationToken cancellationToken)
+    private static async Task<(int Holders, int Held)> GetStatusAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
         try
         {
@@ -140,17 +140,17 @@ internal sealed class MemoryPeers : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_peers.Select(peer => peer.DisposeAsync().AsTask()));
-        if (!_isKept)
+        if (!_isPersistent)
         {
             _directory.Delete(recursive: true);
         }
     }
 
-    private string DirectoryOf(int index) => Path.Combine(_directory.FullName, $"peer{index}");
+    private string GetDirectory(int index) => Path.Combine(_directory.FullName, $"peer{index}");
 
     private Task<ChildPeer> StartPeerAsync(int index, CancellationToken cancellationToken) =>
         ChildPeer.StartAsync(
-            new ChildPeerOptions($"peer{index}", DirectoryOf(index), Bootstrap: Running is [var first, ..] ? first.Listen : null, Arguments: _arguments),
+            new ChildPeerOptions($"peer{index}", GetDirectory(index), Bootstrap: Running is [var first, ..] ? first.Listen : null, Arguments: _arguments),
             cancellationToken
         );
 }

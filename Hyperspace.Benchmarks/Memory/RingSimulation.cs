@@ -9,37 +9,37 @@ namespace Hyperspace.Benchmarks.Memory;
 
 /// <summary>A class of peers with the same churn behavior.</summary>
 /// <param name="Share">The fraction of all peers that belong to this class.</param>
-/// <param name="Stay">The mean time that a peer stays online.</param>
-/// <param name="Away">The mean time that a peer stays offline. Zero means that the peer leaves permanently and a new peer replaces it.</param>
-internal sealed record PeerKind(double Share, TimeSpan Stay, TimeSpan Away)
+/// <param name="MeanUptime">The mean time that a peer stays online.</param>
+/// <param name="MeanDowntime">The mean time that a peer stays offline. Zero means that the peer leaves permanently and a new peer replaces it.</param>
+internal sealed record PeerKind(double Share, TimeSpan MeanUptime, TimeSpan MeanDowntime)
 {
-    public ChurnModel Churn { get; } = new(1 / Stay.TotalMinutes) { MeanAbsence = Away };
+    public ChurnModel Churn { get; } = new(1 / MeanUptime.TotalMinutes) { MeanAbsence = MeanDowntime };
 }
 
 /// <summary>The policy that selects the peers that store vnodes.</summary>
-internal enum Placing
+internal enum PlacementPolicy
 {
     /// <summary>The production policy: only peers with proven uptime, once there are enough of them.</summary>
     Production,
 
     /// <summary>All peers, regardless of uptime.</summary>
-    AllHold,
+    AllPeers,
 
     /// <summary>
     /// The production policy, except that a peer deletes a vnode as soon as three other peers hold it, even if the peer is still on the vnode's preference
     /// list.
     /// </summary>
-    HoldersKeep,
+    ReplicasOnly,
 }
 
 /// <summary>The result of a replica placement simulation.</summary>
 /// <param name="Lost">The number of vnodes that lost every copy.</param>
 /// <param name="Unreachable">The fraction of time for which a vnode had copies only on offline peers.</param>
 /// <param name="CopiedPerDay">The number of vnodes copied to another peer per day, divided by the total number of vnodes.</param>
-/// <param name="Fullest">The vnode count of the most loaded ring member, divided by the mean.</param>
+/// <param name="MaxLoadRatio">The vnode count of the most loaded ring member, divided by the mean.</param>
 /// <param name="Members">The mean number of ring members.</param>
 /// <param name="Online">The mean number of online peers.</param>
-internal sealed record RingOutcome(int Lost, double Unreachable, double CopiedPerDay, double Fullest, double Members, double Online);
+internal sealed record RingOutcome(int Lost, double Unreachable, double CopiedPerDay, double MaxLoadRatio, double Members, double Online);
 
 /// <summary>
 /// Simulates vnode replicas under churn in virtual time, using the production placement code. One observer that is always online decides placement, and all
@@ -48,13 +48,13 @@ internal sealed record RingOutcome(int Lost, double Unreachable, double CopiedPe
 internal sealed class RingSimulation
 {
     private const int Peers = 1000;
-    private static readonly TimeSpan Look = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan StepInterval = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan MaxAbsence = TimeSpan.FromMinutes(15);
-    private static readonly PeerId Observer = SimulatedPeers.Id(-2);
+    private static readonly PeerId Observer = SimulatedPeers.GetId(-2);
 
     private readonly VirtualTime _time = new();
     private readonly Random _random;
-    private readonly Placing _placing;
+    private readonly PlacementPolicy _policy;
     private readonly HashSet<PeerId> _online = [];
     private readonly HashSet<PeerId>[] _copies = [.. Enumerable.Range(0, MemoryLimits.Vnodes).Select(_ => new HashSet<PeerId>())];
     private readonly Dictionary<PeerId, ulong[]> _weights = [];
@@ -64,71 +64,71 @@ internal sealed class RingSimulation
     private PlacementRing _ring = PlacementRing.Empty;
     private int _next;
 
-    private RingSimulation(IEnumerable<PeerKind> kinds, Placing placing, int seed)
+    private RingSimulation(IEnumerable<PeerKind> kinds, PlacementPolicy policy, int seed)
     {
-        (_placing, _random) = (placing, new Random(seed));
+        (_policy, _random) = (policy, new Random(seed));
         foreach (var kind in kinds)
         {
             for (var i = 0; i < Peers * kind.Share; i++)
             {
-                var peer = SimulatedPeers.Id(_next++);
-                if (_random.NextDouble() < kind.Stay / (kind.Stay + kind.Away))
+                var peer = SimulatedPeers.GetId(_next++);
+                if (_random.NextDouble() < kind.MeanUptime / (kind.MeanUptime + kind.MeanDowntime))
                 {
                     Join(peer, kind);
                 }
                 else
                 {
-                    _time.After(kind.Churn.Absence(_random), () => Join(peer, kind));
+                    _time.Schedule(kind.Churn.SampleAbsence(_random), () => Join(peer, kind));
                 }
             }
         }
     }
 
     /// <summary>Runs the simulation for a number of days, after a warm-up period that only establishes each peer's uptime.</summary>
-    public static RingOutcome Run(IEnumerable<PeerKind> kinds, Placing placing, int seed, int daysBefore, int days)
+    public static RingOutcome Run(IEnumerable<PeerKind> kinds, PlacementPolicy policy, int seed, int warmUpDays, int days)
     {
-        var simulation = new RingSimulation(kinds, placing, seed);
-        for (var i = 0; i < daysBefore * (TimeSpan.FromDays(1) / Look); i++)
+        var simulation = new RingSimulation(kinds, policy, seed);
+        for (var i = 0; i < warmUpDays * (TimeSpan.FromDays(1) / StepInterval); i++)
         {
-            simulation.LookAround();
+            simulation.AdvanceStep();
         }
 
-        simulation.Place();
+        simulation.UpdatePlacement();
         for (var vnode = 0; vnode < MemoryLimits.Vnodes; vnode++)
         {
-            simulation._copies[vnode].UnionWith(simulation.HoldersOf(vnode));
+            simulation._copies[vnode].UnionWith(simulation.GetReplicas(vnode));
         }
 
-        return simulation.Measure((int)(days * (TimeSpan.FromDays(1) / Look)), days);
+        return simulation.Measure((int)(days * (TimeSpan.FromDays(1) / StepInterval)), days);
     }
 
-    private RingOutcome Measure(int looks, int days)
+    private RingOutcome Measure(int steps, int days)
     {
-        var (copied, unreachable, fullest, members, online) = (0L, 0L, 0.0, 0L, 0L);
-        for (var i = 0; i < looks; i++)
+        var (copied, unreachable, maxLoadRatio, members, online) = (0L, 0L, 0.0, 0L, 0L);
+        for (var i = 0; i < steps; i++)
         {
-            LookAround();
+            AdvanceStep();
             unreachable += _copies.Count(copies => copies.Count > 0 && !copies.Overlaps(_online));
-            Place();
+            UpdatePlacement();
             copied += Repair();
-            var held = Enumerable.Range(0, MemoryLimits.Vnodes).SelectMany(HoldersOf).CountBy(peer => peer).Max(peer => peer.Value);
-            fullest += (double)held * _ring.Members.Count / (MemoryLimits.Vnodes * MemoryLimits.Copies);
+            var held = Enumerable.Range(0, MemoryLimits.Vnodes).SelectMany(GetReplicas).CountBy(peer => peer).Max(peer => peer.Value);
+            maxLoadRatio += (double)held * _ring.Members.Count / (MemoryLimits.Vnodes * MemoryLimits.Copies);
             (members, online) = (members + _ring.Members.Count, online + _online.Count);
         }
 
         return new RingOutcome(
             _copies.Count(copies => copies.Count == 0),
-            (double)unreachable / (looks * MemoryLimits.Vnodes),
+            (double)unreachable / (steps * MemoryLimits.Vnodes),
             (double)copied / MemoryLimits.Vnodes / days,
-            fullest / looks,
-            (double)members / looks,
-            (double)online / looks
+            maxLoadRatio / steps,
+            (double)members / steps,
+            (double)online / steps
         );
     }
 
-    private void LookAround()
+    private void AdvanceStep()
     {
-        _time.Run((long)Look.TotalMilliseconds);
+        _time.Run((long)StepInterval.TotalMilliseconds);
         var now = _time.GetUtcNow();
         foreach (var peer in _online.Where(peer => !_table.Holders.ContainsKey(peer)))
         {
@@ -138,14 +138,14 @@ internal sealed class RingSimulation
         }
 
         _table = _table.Refreshed(_online, now, MaxAbsence, _ => []);
-        if (_placing != Placing.AllHold)
+        if (_policy != PlacementPolicy.AllPeers)
         {
             _uptimes = _uptimes.Watched(Observer, [.. _table.Holders.Keys], now, MaxAbsence);
             _membership = _membership.Next([.. _table.Holders.Keys], _uptimes, _ => 0.5);
         }
     }
 
-    private void Place()
+    private void UpdatePlacement()
     {
         var members = _membership.Of(_table.Holders.Keys.Select(peer => new RingMember(peer, null)));
         if (!members.SequenceEqual(_ring.Members))
@@ -160,36 +160,36 @@ internal sealed class RingSimulation
         var copied = 0;
         for (var vnode = 0; vnode < MemoryLimits.Vnodes; vnode++)
         {
-            var (copies, holders) = (_copies[vnode], HoldersOf(vnode).ToList());
+            var (copies, replicas) = (_copies[vnode], GetReplicas(vnode).ToList());
             if (copies.Overlaps(_online))
             {
-                copied += holders.Count(holder => _online.Contains(holder) && copies.Add(holder));
+                copied += replicas.Count(replica => _online.Contains(replica) && copies.Add(replica));
             }
 
-            if (holders.TrueForAll(copies.Contains))
+            if (replicas.TrueForAll(copies.Contains))
             {
-                var keepers = _placing == Placing.HoldersKeep ? holders : _ring.LineOf(vnode);
-                copies.RemoveWhere(peer => _online.Contains(peer) && !keepers.Contains(peer));
+                var retainingPeers = _policy == PlacementPolicy.ReplicasOnly ? replicas : _ring.LineOf(vnode);
+                copies.RemoveWhere(peer => _online.Contains(peer) && !retainingPeers.Contains(peer));
             }
         }
 
         return copied;
     }
 
-    private IEnumerable<PeerId> HoldersOf(int vnode) => _ring.LineOf(vnode).Take(MemoryLimits.Copies);
+    private IEnumerable<PeerId> GetReplicas(int vnode) => _ring.LineOf(vnode).Take(MemoryLimits.Copies);
 
     private void Join(PeerId peer, PeerKind kind)
     {
         _online.Add(peer);
-        _time.After(kind.Churn.NextLeave(1, _random), () => Leave(peer, kind));
+        _time.Schedule(kind.Churn.SampleNextDeparture(1, _random), () => Leave(peer, kind));
     }
 
     private void Leave(PeerId peer, PeerKind kind)
     {
         _online.Remove(peer);
-        if (kind.Away > TimeSpan.Zero)
+        if (kind.MeanDowntime > TimeSpan.Zero)
         {
-            _time.After(kind.Churn.Absence(_random), () => Join(peer, kind));
+            _time.Schedule(kind.Churn.SampleAbsence(_random), () => Join(peer, kind));
             return;
         }
 
@@ -198,6 +198,6 @@ internal sealed class RingSimulation
             copies.Remove(peer);
         }
 
-        Join(SimulatedPeers.Id(_next++), kind);
+        Join(SimulatedPeers.GetId(_next++), kind);
     }
 }

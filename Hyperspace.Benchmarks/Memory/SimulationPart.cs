@@ -13,7 +13,7 @@ namespace Hyperspace.Benchmarks.Memory;
 /// <summary>Simulates 1,000 peers under churn, and reports data loss, load balance and replication cost.</summary>
 internal static class SimulationPart
 {
-    private const int DaysBefore = 3;
+    private const int WarmUpDays = 3;
     private const int Days = 2;
 
     // // The data written by each of the 1,000 peers, which gives the copies a size.
@@ -27,29 +27,29 @@ internal static class SimulationPart
 
     private static readonly Scenario[] Scenarios =
     [
-        new("servers: online for 7 days, then leave permanently", [Servers], Placing.Production) { ExpectedFullest = 3.9 },
-        new("laptops: 4 h on, 20 min off", [Laptops], Placing.Production)
+        new("servers: online for 7 days, then leave permanently", [Servers], PlacementPolicy.Production) { ExpectedMaxLoadRatio = 3.9 },
+        new("laptops: 4 h on, 20 min off", [Laptops], PlacementPolicy.Production)
         {
-            ExpectedFullest = 3.9,
+            ExpectedMaxLoadRatio = 3.9,
             ExpectedUnreachable = "0.001%",
             ExpectedCopied = "0.33",
         },
-        new("laptops, if only replicas retained a copy", [Laptops], Placing.HoldersKeep),
-        new("visitors: 4 h on, 12 h off", [Visitors], Placing.Production) { ExpectedCopied = "3.5–5" },
-        new("20% servers, 20% laptops, 60% visitors; all peers are replicas", Mixed, Placing.AllHold),
-        new("20% servers, 20% laptops, 60% visitors; only proven peers are replicas", Mixed, Placing.Production),
+        new("laptops, if only replicas retained a copy", [Laptops], PlacementPolicy.ReplicasOnly),
+        new("visitors: 4 h on, 12 h off", [Visitors], PlacementPolicy.Production) { ExpectedCopied = "3.5–5" },
+        new("20% servers, 20% laptops, 60% visitors; all peers are replicas", Mixed, PlacementPolicy.AllPeers),
+        new("20% servers, 20% laptops, 60% visitors; only proven peers are replicas", Mixed, PlacementPolicy.Production),
     ];
 
     /// <summary>Runs all scenarios.</summary>
-    public static IReadOnlyList<(Scenario Scenario, RingOutcome Outcome)> Run(Action<string> tell) =>
+    public static IReadOnlyList<(Scenario Scenario, RingOutcome Outcome)> Run(Action<string> progress) =>
         [
             .. Scenarios
                 .AsParallel()
                 .AsOrdered()
                 .Select(scenario =>
                 {
-                    var outcome = RingSimulation.Run(scenario.Kinds, scenario.Placing, seed: 1, DaysBefore, Days);
-                    tell($"{scenario.Name}: done");
+                    var outcome = RingSimulation.Run(scenario.Kinds, scenario.Policy, seed: 1, WarmUpDays, Days);
+                    progress($"{scenario.Name}: done");
                     return (scenario, outcome);
                 }),
         ];
@@ -65,9 +65,9 @@ internal static class SimulationPart
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"| {scenario.Name} | {outcome.Members:0} | {outcome.Lost} | {outcome.Unreachable:0.0000%}{Beside(scenario.ExpectedUnreachable)} "
-                    + $"| {outcome.Fullest:0.0}{Beside(scenario.ExpectedFullest)} | {outcome.CopiedPerDay:0.00}{Beside(scenario.ExpectedCopied)} "
-                    + $"| {outcome.CopiedPerDay * MegabytesPerPeer:0.0} | {AnnouncedPerDay(outcome):0} |\n"
+                $"| {scenario.Name} | {outcome.Members:0} | {outcome.Lost} | {outcome.Unreachable:0.0000%}{FormatExpected(scenario.ExpectedUnreachable)} "
+                    + $"| {outcome.MaxLoadRatio:0.0}{FormatExpected(scenario.ExpectedMaxLoadRatio)} | {outcome.CopiedPerDay:0.00}{FormatExpected(scenario.ExpectedCopied)} "
+                    + $"| {outcome.CopiedPerDay * MegabytesPerPeer:0.0} | {GetAnnouncementMegabytesPerDay(outcome):0} |\n"
             );
         }
 
@@ -75,7 +75,7 @@ internal static class SimulationPart
     }
 
     /// <summary>Converts the results to figures.</summary>
-    public static IEnumerable<Figure> Figures(IReadOnlyList<(Scenario Scenario, RingOutcome Outcome)> rows) =>
+    public static IEnumerable<Figure> ToFigures(IReadOnlyList<(Scenario Scenario, RingOutcome Outcome)> rows) =>
         rows.SelectMany(row =>
         {
             var name = row.Scenario.Name;
@@ -83,16 +83,16 @@ internal static class SimulationPart
             {
                 new Figure($"{name}: vnodes lost", row.Outcome.Lost, ""),
                 new Figure($"{name}: time without a reachable copy", 100 * row.Outcome.Unreachable, "%"),
-                new Figure($"{name}: maximum / mean load", row.Outcome.Fullest, ""),
+                new Figure($"{name}: maximum / mean load", row.Outcome.MaxLoadRatio, ""),
                 new Figure($"{name}: full data copies per day", row.Outcome.CopiedPerDay, "×"),
-                new Figure($"{name}: announcements per peer per day", AnnouncedPerDay(row.Outcome), "MB"),
+                new Figure($"{name}: announcements per peer per day", GetAnnouncementMegabytesPerDay(row.Outcome), "MB"),
             };
         });
 
-    private static string Beside(object? expected) => expected is null ? "" : string.Create(CultureInfo.InvariantCulture, $" ({expected})");
+    private static string FormatExpected(object? expected) => expected is null ? "" : string.Create(CultureInfo.InvariantCulture, $" ({expected})");
 
     /// <summary>Returns the megabytes of announcements that a peer receives per day, counting each announcement once.</summary>
-    private static double AnnouncedPerDay(RingOutcome outcome)
+    private static double GetAnnouncementMegabytesPerDay(RingOutcome outcome)
     {
         using var keys = KeyPair.FromSeed(new byte[32]);
         var held = (int)Math.Round(MemoryLimits.Vnodes * MemoryLimits.Copies / outcome.Online);
@@ -108,10 +108,10 @@ internal static class SimulationPart
     /// <summary>One churn scenario, shown as one table row. The expected values come from a separate model that predates this code.</summary>
     /// <param name="Name">A description of the peers' behavior.</param>
     /// <param name="Kinds">The classes of peers to simulate.</param>
-    /// <param name="Placing">The policy that selects the peers that store vnodes.</param>
-    internal sealed record Scenario(string Name, IReadOnlyList<PeerKind> Kinds, Placing Placing)
+    /// <param name="Policy">The policy that selects the peers that store vnodes.</param>
+    internal sealed record Scenario(string Name, IReadOnlyList<PeerKind> Kinds, PlacementPolicy Policy)
     {
-        public double? ExpectedFullest { get; init; }
+        public double? ExpectedMaxLoadRatio { get; init; }
 
         public string? ExpectedUnreachable { get; init; }
 

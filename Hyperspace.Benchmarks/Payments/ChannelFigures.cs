@@ -28,7 +28,7 @@ namespace Hyperspace.Benchmarks.Payments;
 /// </summary>
 internal sealed class ChannelFigures : IAsyncDisposable
 {
-    private const int CallsOfASession = 100;
+    private const int CallsPerSession = 100;
 
     // // Long enough for the runtime to recompile the hot code.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
@@ -78,7 +78,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
     }
 
     /// <summary>Returns the paid calls per second and the median latency in milliseconds, at the given concurrency.</summary>
-    public async Task<(double PerSecond, double P50)> CallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
+    public async Task<(double PerSecond, double P50)> MeasureCallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
     {
         var tool = await OfferSearchAsync(price, cancellationToken);
         var latencies = new ConcurrentBag<double>();
@@ -87,7 +87,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
         // // Every call has different parameters, because the guard stops loops of identical calls.
         async Task WorkAsync(TimeSpan time)
         {
-            var (session, made) = (default(SessionId), 0);
+            var (session, callCount) = (default(SessionId), 0);
             for (
                 var end = Stopwatch.GetTimestamp() + (long)(time.TotalSeconds * Stopwatch.Frequency);
                 Stopwatch.GetTimestamp() < end && !cancellationToken.IsCancellationRequested;
@@ -95,7 +95,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
             )
             {
                 var started = Stopwatch.GetTimestamp();
-                session = made++ % CallsOfASession == 0 ? await BeginAsync() : session;
+                session = callCount++ % CallsPerSession == 0 ? await BeginSessionAsync() : session;
                 var call = new ToolCommands.Invoke(tool, $$"""{"query":"answer {{Interlocked.Increment(ref calls)}}"}""", session, AskTimeout);
                 if (await _tools.Ask<object>(call, AskTimeout, cancellationToken) is var result && result is not InvocationResult { Ok: true })
                 {
@@ -115,10 +115,10 @@ internal sealed class ChannelFigures : IAsyncDisposable
     }
 
     /// <summary>
-    /// Measures throughput like <see cref="CallsAsync"/>, but covers only the voucher, the call and the settlement. It omits sessions, budgets and traces,
+    /// Measures throughput like <see cref="MeasureCallsAsync"/>, but covers only the voucher, the call and the settlement. It omits sessions, budgets and traces,
     /// which other clients do not have.
     /// </summary>
-    public async Task<double> BareCallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
+    public async Task<double> MeasureBareCallsAsync(int concurrency, decimal price, TimeSpan duration, CancellationToken cancellationToken)
     {
         var tool = await OfferSearchAsync(price, cancellationToken);
         var (provider, name) = ToolRules.Parse(tool)!.Value;
@@ -178,10 +178,10 @@ internal sealed class ChannelFigures : IAsyncDisposable
     }
 
     /// <summary>Returns the tokens per second of one stream that is paid with one voucher per token.</summary>
-    public async Task<double> TokensAsync(TimeSpan duration, CancellationToken cancellationToken)
+    public async Task<double> MeasureTokensAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
         var tool = await OfferAsync("stream", 0.000001m, 1, new JsonObject { ["type"] = "http", ["url"] = _source.Url }, cancellationToken);
-        var session = await BeginAsync();
+        var session = await BeginSessionAsync();
         await StreamAsync(tool, session, 2_000, cancellationToken);
         var clock = Stopwatch.StartNew();
         long tokens = 0;
@@ -206,14 +206,14 @@ internal sealed class ChannelFigures : IAsyncDisposable
             TokensPerVoucher: 1,
             AskTimeout
         );
-        Func<StreamedTokens, bool> take = streamed => (total = streamed.Total) > 0;
-        _system.ActorOf(Props.Create(() => new Hyperspace.Host.Api.Methods.StreamReceiverActor(_tools, stream, take, ended)));
+        Func<StreamedTokens, bool> onTokens = streamed => (total = streamed.Total) > 0;
+        _system.ActorOf(Props.Create(() => new Hyperspace.Host.Api.Methods.StreamReceiverActor(_tools, stream, onTokens, ended)));
         return await ended.Task.WaitAsync(AskTimeout, cancellationToken) is InvocationResult { Ok: true }
             ? total
             : throw new InvalidOperationException($"A benchmark stream failed: {await ended.Task}");
     }
 
-    private async Task<SessionId> BeginAsync() =>
+    private async Task<SessionId> BeginSessionAsync() =>
         (
             await _sessions.Ask<SessionView>(
                 new SessionCommands.Begin(new SessionId($"ses_{Guid.CreateVersion7():N}"), null, Amount.MicroUsdc(500_000_000), null),

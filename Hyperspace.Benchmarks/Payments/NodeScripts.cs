@@ -11,7 +11,7 @@ internal static class NodeScripts
     private const string Folder = "pay-bench";
 
     /// <summary>Installs the scripts' dependencies. Returns the reason that the scripts cannot run on this machine, or null if they can.</summary>
-    public static Task<string?> WhyMissingAsync() => NpmFolder.InstallAsync(Folder);
+    public static Task<string?> EnsureInstalledAsync() => NpmFolder.InstallAsync(Folder);
 
     /// <summary>Runs a script to completion and parses its output as JSON.</summary>
     /// <exception cref="InvalidOperationException">The script failed.</exception>

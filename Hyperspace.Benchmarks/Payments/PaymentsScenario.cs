@@ -13,30 +13,30 @@ internal static class PaymentsScenario
     public static IReadOnlyList<string> PartNames { get; } = ["verify", "shop", "channel", "stream"];
 
     /// <summary>Runs the named parts, or all parts if none are named.</summary>
-    public static async Task<LoopReport> RunAsync(IReadOnlyList<string> only, TimeSpan duration, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<FigureReport> RunAsync(IReadOnlyList<string> only, TimeSpan duration, Action<string> progress, CancellationToken cancellationToken)
     {
-        if (await NodeScripts.WhyMissingAsync() is { } missing)
+        if (await NodeScripts.EnsureInstalledAsync() is { } missing)
         {
             throw new InvalidOperationException($"The payments benchmark requires mppx, viem and ethers: {missing}");
         }
 
-        bool Runs(string part) => only.Count == 0 || only.Contains(part);
+        bool IsSelected(string part) => only.Count == 0 || only.Contains(part);
         var figures = new List<Figure>();
-        if (Runs("verify"))
+        if (IsSelected("verify"))
         {
-            tell("voucher verification");
+            progress("voucher verification");
             figures.AddRange(await VerificationFigures.MeasureAsync(duration, cancellationToken));
         }
 
         double? mppx = null;
         double? mppxTokens = null;
-        if (Runs("shop"))
+        if (IsSelected("shop"))
         {
-            tell("paid requests over HTTP");
+            progress("paid requests over HTTP");
             await using var shop = await ShopFigures.StartAsync(cancellationToken);
             foreach (var concurrency in (int[])[1, ClientConcurrency])
             {
-                var (ours, theirs) = await shop.MppxClientAsync(concurrency, duration, cancellationToken);
+                var (ours, theirs) = await shop.CompareWithMppxAsync(concurrency, duration, cancellationToken);
                 figures.Add(
                     new Figure(
                         $"paid requests, one mppx client, {concurrency} concurrent, deferred settlement",
@@ -69,22 +69,22 @@ internal static class PaymentsScenario
                 mppx = Math.Max(mppx ?? 0, theirs["perSecond"]!.GetValue<double>());
             }
 
-            mppxTokens = await shop.MppxTokensAsync(1_000, cancellationToken);
-            var (unpaid, paid) = await shop.LatencyAsync(duration, cancellationToken);
+            mppxTokens = await shop.MeasureMppxTokensAsync(1_000, cancellationToken);
+            var (unpaid, paid) = await shop.MeasureLatencyAsync(duration, cancellationToken);
             figures.Add(new Figure("unpaid call over HTTP with a 402 response, p50", unpaid, "ms"));
             figures.Add(new Figure("latency added by payment (x402, pre-signed) and tool execution, p50", paid - unpaid, "ms", AtMost: 1));
         }
 
-        if (Runs("channel") || Runs("stream"))
+        if (IsSelected("channel") || IsSelected("stream"))
         {
             await using var channel = await ChannelFigures.StartAsync(cancellationToken);
-            if (Runs("channel"))
+            if (IsSelected("channel"))
             {
-                tell("paid calls over a channel");
-                var (perSecond, _) = await channel.CallsAsync(ChannelConcurrency, 0.000001m, duration, cancellationToken);
-                var (_, paid) = await channel.CallsAsync(1, 0.000002m, duration, cancellationToken);
-                var (_, free) = await channel.CallsAsync(1, 0m, duration, cancellationToken);
-                var bare = await channel.BareCallsAsync(ChannelConcurrency, 0.000003m, duration, cancellationToken);
+                progress("paid calls over a channel");
+                var (perSecond, _) = await channel.MeasureCallsAsync(ChannelConcurrency, 0.000001m, duration, cancellationToken);
+                var (_, paid) = await channel.MeasureCallsAsync(1, 0.000002m, duration, cancellationToken);
+                var (_, free) = await channel.MeasureCallsAsync(1, 0m, duration, cancellationToken);
+                var bare = await channel.MeasureBareCallsAsync(ChannelConcurrency, 0.000003m, duration, cancellationToken);
                 figures.Add(
                     new Figure(
                         $"paid calls over one channel between peers, {ChannelConcurrency} concurrent",
@@ -100,13 +100,13 @@ internal static class PaymentsScenario
                 figures.Add(new Figure("latency added by a voucher, p50", paid - free, "ms"));
             }
 
-            if (Runs("stream"))
+            if (IsSelected("stream"))
             {
-                tell("tokens");
+                progress("tokens");
                 figures.Add(
                     new Figure(
                         "tokens on one stream between peers, one voucher per token",
-                        await channel.TokensAsync(duration, cancellationToken),
+                        await channel.MeasureTokensAsync(duration, cancellationToken),
                         "/s",
                         mppxTokens,
                         "mppx session client with a Hyperspace peer",
@@ -116,6 +116,6 @@ internal static class PaymentsScenario
             }
         }
 
-        return new LoopReport(figures);
+        return new FigureReport(figures);
     }
 }

@@ -43,7 +43,7 @@ internal sealed class ShopFigures : IAsyncDisposable
         await File.WriteAllTextAsync(Path.Combine(data.FullName, "chains.json"), chain.ChainsFile, cancellationToken);
 
         // // The thresholds exceed the benchmark's total spending, so nothing is settled during the measurement. The mppx server does not settle either.
-        var shop = new IPEndPoint(IPAddress.Loopback, FreePort());
+        var shop = new IPEndPoint(IPAddress.Loopback, GetFreePort());
         var peer = await ChildPeer.StartAsync(
             new ChildPeerOptions(
                 "shop",
@@ -100,7 +100,7 @@ internal sealed class ShopFigures : IAsyncDisposable
     /// <summary>
     /// Runs one mppx client against each server at the given concurrency. Each result includes the server's CPU time per request in <c>processorMs</c>.
     /// </summary>
-    public async Task<(JsonNode Ours, JsonNode Theirs)> MppxClientAsync(int concurrency, TimeSpan duration, CancellationToken cancellationToken)
+    public async Task<(JsonNode Ours, JsonNode Theirs)> CompareWithMppxAsync(int concurrency, TimeSpan duration, CancellationToken cancellationToken)
     {
         await using var server = await NodeScripts.StartServerAsync(
             "charge-server.mjs",
@@ -127,12 +127,12 @@ internal sealed class ShopFigures : IAsyncDisposable
     /// Returns the tokens per second of a stream that an unmodified mppx session client buys from this peer, with one voucher per token. The client sends a
     /// request and waits for each token.
     /// </summary>
-    public async Task<double> MppxTokensAsync(int tokens, CancellationToken cancellationToken)
+    public async Task<double> MeasureMppxTokensAsync(int tokens, CancellationToken cancellationToken)
     {
         var key = RandomNumberGenerator.GetHexString(64, lowercase: true);
         await _chain.GiveAsync(Secp256k1Wallet.FromPrivateKey(Convert.FromHexString(key)).Address, 10_000_000);
         var wallet = (await _peer.Api.CallAsync("node.info", null, cancellationToken))!["walletAddress"]!.GetValue<string>();
-        var answer = await NodeScripts.RunAsync(
+        var response = await NodeScripts.RunAsync(
             "session-client.mjs",
             [
                 new Uri(_shop, "stream"),
@@ -146,8 +146,8 @@ internal sealed class ShopFigures : IAsyncDisposable
             ],
             cancellationToken
         );
-        return answer["tokens"]!.GetValue<int>() == tokens
-            ? answer["perSecond"]!.GetValue<double>()
+        return response["tokens"]!.GetValue<int>() == tokens
+            ? response["perSecond"]!.GetValue<double>()
             : throw new InvalidOperationException("A benchmark stream ended before all tokens arrived.");
     }
 
@@ -156,7 +156,7 @@ internal sealed class ShopFigures : IAsyncDisposable
     /// benchmark's own client signs an x402 authorization in advance, so a paid call takes one round trip. Every authorization is verified and journaled
     /// (SQLite, WAL, synchronous=FULL) before the tool runs.
     /// </summary>
-    public async Task<(double Unpaid, double Paid)> LatencyAsync(TimeSpan duration, CancellationToken cancellationToken)
+    public async Task<(double Unpaid, double Paid)> MeasureLatencyAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
         var wallet = Secp256k1Wallet.Generate();
         await _chain.GiveAsync(wallet.Address, 1_000_000_000_000);
@@ -169,13 +169,13 @@ internal sealed class ShopFigures : IAsyncDisposable
             foreach (var (expected, times) in ((HttpStatusCode, List<double>)[])[(HttpStatusCode.PaymentRequired, unpaid), (HttpStatusCode.OK, paid)])
             {
                 var started = Stopwatch.GetTimestamp();
-                using var answer = await PostAsync(client, expected == HttpStatusCode.OK ? Sign(offered, wallet) : null, cancellationToken);
-                await answer.Content.ReadAsByteArrayAsync(cancellationToken);
+                using var response = await PostAsync(client, expected == HttpStatusCode.OK ? Sign(offered, wallet) : null, cancellationToken);
+                await response.Content.ReadAsByteArrayAsync(cancellationToken);
                 times.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
-                if (answer.StatusCode != expected)
+                if (response.StatusCode != expected)
                 {
                     throw new InvalidOperationException(
-                        $"A benchmark call returned unexpected status {(int)answer.StatusCode}: {await answer.Content.ReadAsStringAsync(cancellationToken)}"
+                        $"A benchmark call returned unexpected status {(int)response.StatusCode}: {await response.Content.ReadAsStringAsync(cancellationToken)}"
                     );
                 }
             }
@@ -256,7 +256,7 @@ internal sealed class ShopFigures : IAsyncDisposable
         );
     }
 
-    private static int FreePort()
+    private static int GetFreePort()
     {
         using var listener = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
         listener.Start();

@@ -20,10 +20,10 @@ internal sealed class TokenSource : IAsyncDisposable
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         var app = builder.Build();
-        app.MapPost("/", async (HttpContext context, Wanted wanted) =>
+        app.MapPost("/", async (HttpContext context, TokenRequest request) =>
         {
             context.Response.ContentType = "text/event-stream";
-            for (var i = 0; i < wanted.Tokens; i++)
+            for (var i = 0; i < request.Tokens; i++)
             {
                 await context.Response.WriteAsync("data: token\n\n", context.RequestAborted);
                 if (i % 16 == 15)
@@ -39,5 +39,5 @@ internal sealed class TokenSource : IAsyncDisposable
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
     /// <summary>The request body, which specifies the number of tokens to return.</summary>
-    internal sealed record Wanted(int Tokens);
+    internal sealed record TokenRequest(int Tokens);
 }

@@ -44,6 +44,6 @@ internal static class VerificationFigures
             new Figure($"full voucher verification compared with ethers, {Secp256k1.Library.Name}", Measure(Secp256k1.Library), "µs", theirs["ethersUs"]!.GetValue<double>(), "ethers"),
         ];
 
-        double Measure(ISecp256k1 library) => SignatureFigures.Microseconds(duration, () => VoucherVerifier.IsSigned(terms, voucher, library));
+        double Measure(ISecp256k1 library) => SignatureFigures.MeasureMicroseconds(duration, () => VoucherVerifier.IsSigned(terms, voucher, library));
     }
 }

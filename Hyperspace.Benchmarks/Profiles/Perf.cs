@@ -7,7 +7,7 @@ namespace Hyperspace.Benchmarks.Profiles;
 /// <summary>Samples the call stacks of peers with the Linux <c>perf</c> tool.</summary>
 internal static class Perf
 {
-    private const string Install = "On Debian, run 'apt-get install linux-perf'. Then run as root, or set kernel.perf_event_paranoid to 1.";
+    private const string InstallHint = "On Debian, run 'apt-get install linux-perf'. Then run as root, or set kernel.perf_event_paranoid to 1.";
 
     /// <summary>
     /// The environment variables that let perf resolve a peer's method names. perf reads the runtime's symbol map only for code that is not mapped twice.
@@ -16,17 +16,17 @@ internal static class Perf
         new Dictionary<string, string> { ["DOTNET_PerfMapEnabled"] = "3", ["DOTNET_EnableWriteXorExecute"] = "0" };
 
     /// <summary>Returns the reason that perf cannot be used on this machine, with the remedy, or null if it can be used.</summary>
-    public static async Task<string?> WhyNotAsync(CancellationToken cancellationToken)
+    public static async Task<string?> CheckAvailabilityAsync(CancellationToken cancellationToken)
     {
         try
         {
             using var trial = Start("stat", "-e", "cpu-clock:k", "true");
-            await OutputAsync(trial, cancellationToken);
+            await ReadOutputAsync(trial, cancellationToken);
             return null;
         }
         catch (Exception e) when (e is Win32Exception or InvalidOperationException)
         {
-            return $"Profiling requires perf, which is unavailable: {e.Message.Trim()} {Install}";
+            return $"Profiling requires perf, which is unavailable: {e.Message.Trim()} {InstallHint}";
         }
     }
 
@@ -53,11 +53,11 @@ internal static class Perf
             }
             finally
             {
-                await OutputAsync(recording, CancellationToken.None);
+                await ReadOutputAsync(recording, CancellationToken.None);
             }
 
             using var script = Start("script", "--input", file, "--fields", "comm,ip,sym,dso");
-            return await OutputAsync(script, cancellationToken);
+            return await ReadOutputAsync(script, cancellationToken);
         }
         finally
         {
@@ -80,7 +80,7 @@ internal static class Perf
             }
         )!;
 
-    private static async Task<string> OutputAsync(Process perf, CancellationToken cancellationToken)
+    private static async Task<string> ReadOutputAsync(Process perf, CancellationToken cancellationToken)
     {
         perf.StandardInput.Close();
         var (output, errors) = (perf.StandardOutput.ReadToEndAsync(cancellationToken), perf.StandardError.ReadToEndAsync(cancellationToken));

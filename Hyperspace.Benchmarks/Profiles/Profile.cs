@@ -11,7 +11,7 @@ internal sealed record MethodShare(string Method, double Percent);
 /// </summary>
 /// <param name="Load">The name of the workload.</param>
 /// <param name="Samples">The number of samples.</param>
-/// <param name="Percent">The percentage of samples in each of the <see cref="Parts"/>.</param>
+/// <param name="Percent">The percentage of samples in each of the <see cref="Categories"/>.</param>
 /// <param name="Costliest">The Hyperspace method with the most samples.</param>
 internal sealed partial record Profile(string Load, int Samples, IReadOnlyDictionary<string, double> Percent, MethodShare Costliest)
 {
@@ -36,25 +36,25 @@ internal sealed partial record Profile(string Load, int Samples, IReadOnlyDictio
     ];
 
     /// <summary>The names of the categories, in display order.</summary>
-    public static IReadOnlyList<string> Parts { get; } = [.. Rules.Select(rule => rule.Part), Other];
+    public static IReadOnlyList<string> Categories { get; } = [.. Rules.Select(rule => rule.Part), Other];
 
     /// <summary>Builds a profile from the output of <see cref="Perf.SampleAsync"/>.</summary>
     /// <exception cref="InvalidOperationException">No sample contains a Hyperspace method, which means that method names were not resolved.</exception>
-    public static Profile Of(string load, string script)
+    public static Profile Parse(string load, string script)
     {
-        var samples = script.Split("\n\n", StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(PartOf).ToList();
+        var samples = script.Split("\n\n", StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(Categorize).ToList();
         var methods = samples.Select(sample => sample.OurMethod).OfType<string>().CountBy(method => method).ToList();
         if (methods.Count == 0)
         {
             throw new InvalidOperationException($"None of the {samples.Count} samples of '{load}' contains a Hyperspace method.");
         }
 
-        var (method, most) = methods.MaxBy(counted => counted.Value);
-        var percent = Parts.ToDictionary(part => part, part => 100.0 * samples.Count(sample => sample.Part == part) / samples.Count);
-        return new Profile(load, samples.Count, percent, new MethodShare(method, 100.0 * most / samples.Count));
+        var (method, maxSamples) = methods.MaxBy(counted => counted.Value);
+        var percent = Categories.ToDictionary(part => part, part => 100.0 * samples.Count(sample => sample.Part == part) / samples.Count);
+        return new Profile(load, samples.Count, percent, new MethodShare(method, 100.0 * maxSamples / samples.Count));
     }
 
-    private static (string Part, string? OurMethod) PartOf(string sample)
+    private static (string Part, string? OurMethod) Categorize(string sample)
     {
         if (sample.StartsWith(".NET Tiered", StringComparison.Ordinal))
         {

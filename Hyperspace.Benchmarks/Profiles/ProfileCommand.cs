@@ -22,7 +22,7 @@ internal static class ProfileCommand
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
-                if (await Perf.WhyNotAsync(cancellationToken) is { } reason)
+                if (await Perf.CheckAvailabilityAsync(cancellationToken) is { } reason)
                 {
                     await Console.Error.WriteLineAsync(reason);
                     return 2;
@@ -35,8 +35,8 @@ internal static class ProfileCommand
                 );
                 Console.Out.WriteLine(
                     parsed.GetValue(json)
-                        ? JsonSerializer.Serialize(new { profiles, machine = LoopReport.Machine() }, JsonSerializerOptions.Web)
-                        : Table(profiles)
+                        ? JsonSerializer.Serialize(new { profiles, machine = FigureReport.DescribeMachine() }, JsonSerializerOptions.Web)
+                        : FormatTable(profiles)
                 );
                 return 0;
             }
@@ -44,17 +44,17 @@ internal static class ProfileCommand
         return command;
     }
 
-    private static string Table(IReadOnlyList<Profile> profiles)
+    private static string FormatTable(IReadOnlyList<Profile> profiles)
     {
         string Row(string name, Func<Profile, FormattableString> cell) =>
             $"| {name} | {string.Join(" | ", profiles.Select(profile => cell(profile).ToString(CultureInfo.InvariantCulture)))} |";
         return string.Join(
             '\n',
             [
-                LoopReport.Machine() + "\n",
+                FigureReport.DescribeMachine() + "\n",
                 Row("% of samples", profile => $"{profile.Load}"),
                 "|---|" + string.Concat(profiles.Select(_ => "--:|")),
-                .. Profile.Parts.Select(part => Row(part, profile => $"{profile.Percent[part]:0}")),
+                .. Profile.Categories.Select(part => Row(part, profile => $"{profile.Percent[part]:0}")),
                 Row("most expensive Hyperspace method", profile => $"{profile.Costliest.Percent:0.0}"),
                 Row("samples", profile => $"{profile.Samples:N0}"),
                 "",

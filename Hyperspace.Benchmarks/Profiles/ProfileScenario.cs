@@ -14,41 +14,41 @@ namespace Hyperspace.Benchmarks.Profiles;
 internal static class ProfileScenario
 {
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Sampled = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan SampleDuration = TimeSpan.FromSeconds(6);
 
     private static readonly (string Name, Func<CancellationToken, Task<string>> SampleAsync)[] Loads =
     [
-        ("local", OfPair((pair, stop) => EchoAsync(pair, pair.Caller, stop))),
-        ("remote", OfPair((pair, stop) => EchoAsync(pair, pair.Provider, stop))),
-        ("paid", OfPair(PaidAsync)),
-        ("paid-64", OfPair(PaidAtOnceAsync)),
-        ("sessions-1", OfPair((pair, stop) => SessionsAsync(pair, 1, stop))),
-        ("sessions-16", OfPair((pair, stop) => SessionsAsync(pair, 16, stop))),
+        ("local", WithPair((pair, stop) => EchoAsync(pair, pair.Caller, stop))),
+        ("remote", WithPair((pair, stop) => EchoAsync(pair, pair.Provider, stop))),
+        ("paid", WithPair(PaidAsync)),
+        ("paid-64", WithPair(ConcurrentPaidAsync)),
+        ("sessions-1", WithPair((pair, stop) => SessionsAsync(pair, 1, stop))),
+        ("sessions-16", WithPair((pair, stop) => SessionsAsync(pair, 16, stop))),
         ("pay-8", SalesAsync),
-        ("gossip", OfPair(GossipAsync)),
-        ("idle", OfPair(IdleAsync)),
-        ("idle-1000", OfPair(AmongManyAsync)),
+        ("gossip", WithPair(GossipAsync)),
+        ("idle", WithPair(IdleAsync)),
+        ("idle-1000", WithPair(IdleWithManyPeersAsync)),
     ];
 
     /// <summary>The names of the workloads, in execution order.</summary>
     public static IEnumerable<string> LoadNames => Loads.Select(load => load.Name);
 
     /// <param name="only">The workloads to sample, or an empty collection for all workloads.</param>
-    /// <param name="tell">Receives progress messages.</param>
+    /// <param name="progress">Receives progress messages.</param>
     /// <param name="cancellationToken">Cancels profiling and stops all of its processes.</param>
-    public static async Task<IReadOnlyList<Profile>> RunAsync(IReadOnlyCollection<string> only, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Profile>> RunAsync(IReadOnlyCollection<string> only, Action<string> progress, CancellationToken cancellationToken)
     {
         var profiles = new List<Profile>();
         foreach (var (name, sampleAsync) in Loads.Where(load => only.Count == 0 || only.Contains(load.Name)))
         {
-            tell(name);
-            profiles.Add(Profile.Of(name, await sampleAsync(cancellationToken)));
+            progress(name);
+            profiles.Add(Profile.Parse(name, await sampleAsync(cancellationToken)));
         }
 
         return profiles;
     }
 
-    private static Func<CancellationToken, Task<string>> OfPair(Func<PeerPair, CancellationToken, Task<string>> sampleAsync) =>
+    private static Func<CancellationToken, Task<string>> WithPair(Func<PeerPair, CancellationToken, Task<string>> sampleAsync) =>
         async stop =>
         {
             await using var pair = await PeerPair.StartAsync(stop, Perf.Environment);
@@ -63,12 +63,12 @@ internal static class ProfileScenario
             }
         };
 
-    private static async Task<string> EchoAsync(PeerPair pair, ChildPeer at, CancellationToken stop)
+    private static async Task<string> EchoAsync(PeerPair pair, ChildPeer host, CancellationToken stop)
     {
-        var tool = await pair.RegisterEchoAsync(at, stop);
-        return await RepeatedAsync(
-            [.. new[] { pair.Caller, at }.Distinct()],
-            () => pair.CallAsync(tool, new JsonObject { ["text"] = EchoServer.Text(0) }, stop),
+        var tool = await pair.RegisterEchoAsync(host, stop);
+        return await SampleRepeatedlyAsync(
+            [.. new[] { pair.Caller, host }.Distinct()],
+            () => pair.CallAsync(tool, new JsonObject { ["text"] = EchoServer.GetText(0) }, stop),
             stop
         );
     }
@@ -76,25 +76,25 @@ internal static class ProfileScenario
     private static async Task<string> PaidAsync(PeerPair pair, CancellationToken stop)
     {
         var tool = await pair.RegisterSearchAsync(pair.Provider, stop, 0.000001m);
-        return await RepeatedAsync([pair.Caller, pair.Provider], () => pair.CallAsync(tool, new JsonObject { ["query"] = "fox" }, stop), stop);
+        return await SampleRepeatedlyAsync([pair.Caller, pair.Provider], () => pair.CallAsync(tool, new JsonObject { ["query"] = "fox" }, stop), stop);
     }
 
-    private static async Task<string> PaidAtOnceAsync(PeerPair pair, CancellationToken stop)
+    private static async Task<string> ConcurrentPaidAsync(PeerPair pair, CancellationToken stop)
     {
         var tool = await pair.RegisterSearchAsync(pair.Provider, stop, 0.000001m);
-        return await RepeatedAsync([pair.Caller, pair.Provider], () => LoopScenario.PaidPerSecondAsync(pair.Caller, tool, 50, stop), stop);
+        return await SampleRepeatedlyAsync([pair.Caller, pair.Provider], () => LoopScenario.MeasurePaidThroughputAsync(pair.Caller, tool, 50, stop), stop);
     }
 
-    private static Task<string> SessionsAsync(PeerPair pair, int atOnce, CancellationToken stop) =>
-        RepeatedAsync([pair.Caller], () => LoopScenario.SessionsPerSecondAsync(pair.Caller, atOnce, Sampled, stop), stop);
+    private static Task<string> SessionsAsync(PeerPair pair, int concurrency, CancellationToken stop) =>
+        SampleRepeatedlyAsync([pair.Caller], () => LoopScenario.MeasureSessionsAsync(pair.Caller, concurrency, SampleDuration, stop), stop);
 
     private static async Task<string> SalesAsync(CancellationToken stop)
     {
         await using var shop = await ShopFigures.StartAsync(stop, Perf.Environment);
         try
         {
-            await shop.SellAsync(1, Sampled, stop);
-            return await Perf.SampleAsync([shop.Peer], () => shop.SellAsync(8, Sampled, stop), stop);
+            await shop.SellAsync(1, SampleDuration, stop);
+            return await Perf.SampleAsync([shop.Peer], () => shop.SellAsync(8, SampleDuration, stop), stop);
         }
         finally
         {
@@ -106,12 +106,12 @@ internal static class ProfileScenario
     {
         using var gossip = await GossipFigures.SubscribeAsync(pair.Provider, pair.Caller, stop);
         await GossipFigures.MeasureAsync([gossip], stop);
-        return await RepeatedAsync([pair.Caller, pair.Provider], OneAsync, stop);
+        return await SampleRepeatedlyAsync([pair.Caller, pair.Provider], OneAsync, stop);
 
         async Task OneAsync()
         {
             await gossip.SendAsync(0, stop);
-            await Task.Delay(GossipFigures.Pause, stop);
+            await Task.Delay(GossipFigures.MessageInterval, stop);
         }
     }
 
@@ -121,19 +121,19 @@ internal static class ProfileScenario
         return await Perf.SampleAsync([pair.Caller], () => Task.Delay(TimeSpan.FromMinutes(1), stop), stop);
     }
 
-    private static async Task<string> AmongManyAsync(PeerPair pair, CancellationToken stop)
+    private static async Task<string> IdleWithManyPeersAsync(PeerPair pair, CancellationToken stop)
     {
         await using var neighbours = await GossipingPeers.ConnectAsync(pair.Caller.Listen, 999, stop);
-        await Task.Delay(Sampled, stop);
-        return await Perf.SampleAsync([pair.Caller], () => Task.Delay(Sampled, stop), stop);
+        await Task.Delay(SampleDuration, stop);
+        return await Perf.SampleAsync([pair.Caller], () => Task.Delay(SampleDuration, stop), stop);
     }
 
-    private static async Task<string> RepeatedAsync(IReadOnlyList<ChildPeer> peers, Func<Task> onceAsync, CancellationToken stop)
+    private static async Task<string> SampleRepeatedlyAsync(IReadOnlyList<ChildPeer> peers, Func<Task> onceAsync, CancellationToken stop)
     {
-        await ForAsync(WarmUp);
-        return await Perf.SampleAsync(peers, () => ForAsync(Sampled), stop);
+        await RunForAsync(WarmUp);
+        return await Perf.SampleAsync(peers, () => RunForAsync(SampleDuration), stop);
 
-        async Task ForAsync(TimeSpan duration)
+        async Task RunForAsync(TimeSpan duration)
         {
             for (var clock = Stopwatch.StartNew(); clock.Elapsed < duration; )
             {

@@ -12,8 +12,8 @@ namespace Hyperspace.Benchmarks.Scale;
 internal sealed class ScaleLoad(int taskTypes)
 {
     private const int Authors = 64;
-    private const int OfOnePeer = 20;
-    private static readonly string[] Things =
+    private const int CapabilitiesPerPeer = 20;
+    private static readonly string[] Nouns =
     [
         "flight",
         "hotel",
@@ -28,24 +28,24 @@ internal sealed class ScaleLoad(int taskTypes)
         "train",
         "museum",
     ];
-    private static readonly string[] Deeds = ["find", "book", "compare", "translate", "summarize", "convert", "track", "draw", "schedule", "price"];
+    private static readonly string[] Verbs = ["find", "book", "compare", "translate", "summarize", "convert", "track", "draw", "schedule", "price"];
 
     private readonly KeyPair[] _authors = [.. Enumerable.Range(0, Authors).Select(_ => KeyPair.Generate())];
     private readonly HybridClock _clock = new(TimeProvider.System);
 
     /// <summary>Returns the name of the task type with the given index.</summary>
-    public static string TaskType(int number) => $"scale-{number}";
+    public static string GetTaskType(int number) => $"scale-{number}";
 
     /// <summary>Returns the input text of the record with the given index. Queries use the same texts.</summary>
-    public static string Input(int number) => $"find the flight to city {number * 31 % 200} for {number % 7} people";
+    public static string GetInput(int number) => $"find the flight to city {number * 31 % 200} for {number % 7} people";
 
     /// <summary>Creates the signed record with the given index.</summary>
-    public (int TaskType, byte[] Envelope) Record(int number)
+    public (int TaskType, byte[] Envelope) CreateRecord(int number)
     {
         var run = new Trajectory
         {
-            TaskType = TaskType(number % taskTypes),
-            Input = Input(number),
+            TaskType = GetTaskType(number % taskTypes),
+            Input = GetInput(number),
             Output = "done",
             Reward = number * 7 % 11 / 10.0,
             RecordedMs = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
@@ -72,28 +72,28 @@ internal sealed class ScaleLoad(int taskTypes)
     }
 
     /// <summary>Creates the capabilities of remote peers, grouped by peer.</summary>
-    public static IEnumerable<MatrixMessages.Offered> Capabilities(int count) =>
+    public static IEnumerable<MatrixMessages.Offered> CreateCapabilities(int count) =>
         Enumerable
             .Range(0, count)
-            .Chunk(OfOnePeer)
+            .Chunk(CapabilitiesPerPeer)
             .Select(numbers =>
             {
-                var peer = $"peer{numbers[0] / OfOnePeer}";
-                return new MatrixMessages.Offered(peer, [.. numbers.Select(i => Of(peer, i))], DateTimeOffset.UtcNow.AddDays(1));
+                var peer = $"peer{numbers[0] / CapabilitiesPerPeer}";
+                return new MatrixMessages.Offered(peer, [.. numbers.Select(i => CreateCapability(peer, i))], DateTimeOffset.UtcNow.AddDays(1));
             });
 
     /// <summary>Returns the search query with the given index.</summary>
-    public static string Search(int number) => $"{Deeds[number % Deeds.Length]} a {Things[number / 3 % Things.Length]} near city {number % 200}";
+    public static string GetSearchQuery(int number) => $"{Verbs[number % Verbs.Length]} a {Nouns[number / 3 % Nouns.Length]} near city {number % 200}";
 
-    private static Capability Of(string peer, int i)
+    private static Capability CreateCapability(string peer, int i)
     {
-        var (deed, thing, other) = (Deeds[i % Deeds.Length], Things[i / Deeds.Length % Things.Length], Things[i / 7 % Things.Length]);
+        var (verb, noun, other) = (Verbs[i % Verbs.Length], Nouns[i / Verbs.Length % Nouns.Length], Nouns[i / 7 % Nouns.Length]);
         return new Capability(
-            $"{peer}/{deed}-{thing}-{i}",
+            $"{peer}/{verb}-{noun}-{i}",
             "tool",
-            $"{deed}-{thing}-{i}",
-            $"Can {deed} any {thing} or {other} in city {i % 200}, with prices and dates.",
-            [thing],
+            $"{verb}-{noun}-{i}",
+            $"Can {verb} any {noun} or {other} in city {i % 200}, with prices and dates.",
+            [noun],
             peer
         );
     }

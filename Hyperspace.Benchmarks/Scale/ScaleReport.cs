@@ -33,6 +33,6 @@ internal sealed record ScaleReport(int TaskTypes, IReadOnlyList<ScalePoint> Poin
             text.Append(CultureInfo.InvariantCulture, $"| {p.Records:N0} | {p.PerSecond:N0} | {p.HeapMiB:N0} | {p.WorkingSetMiB:N0} | {p.FileMiB:N0} |\n");
         }
 
-        return text.Append('\n').Append(new LoopReport(Figures).ToMarkdown()).ToString();
+        return text.Append('\n').Append(new FigureReport(Figures).ToMarkdown()).ToString();
     }
 }

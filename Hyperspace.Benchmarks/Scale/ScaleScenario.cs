@@ -21,17 +21,17 @@ namespace Hyperspace.Benchmarks.Scale;
 /// Benchmarks one full peer that follows many task types and ingests signed records from many authors as gossip, while serving occasional queries. The peer is
 /// then restarted and queried again. Every task type is queried before memory is measured, so that the working sets reach their memory limit.
 /// </summary>
-internal sealed class ScaleScenario(int records, int taskTypes, int capabilities, Action<string> say)
+internal sealed class ScaleScenario(int records, int taskTypes, int capabilities, Action<string> progress)
 {
     private const int Batch = 4_096;
     private const int QueriesPerBatch = 16;
     private const int Queries = 1_000;
 
     // // The heap limit for a peer on a small machine, regardless of data size: 128 MiB for working sets and the same again for everything else.
-    private const double MostHeapMiB = 256;
+    private const double MaxHeapMiB = 256;
     private const double MebiByte = 1 << 20;
 
-    private static readonly int[] Marks = [100_000, 300_000, 1_000_000];
+    private static readonly int[] Checkpoints = [100_000, 300_000, 1_000_000];
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
     private readonly ScaleLoad _load = new(taskTypes);
@@ -46,33 +46,33 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             List<ScalePoint> points;
             using (var host = await StartAsync(directory.FullName, cancellationToken))
             {
-                figures.Add(new Figure("managed heap before ingestion", HeapMiB(), "MiB"));
+                figures.Add(new Figure("managed heap before ingestion", GetHeapMiB(), "MiB"));
                 await OfferAsync(host, cancellationToken);
                 points = await IngestAsync(host, directory.FullName, cancellationToken);
-                figures.AddRange(await AskAsync(host, "", cancellationToken));
+                figures.AddRange(await MeasureQueriesAsync(host, "", cancellationToken));
                 await host.StopAsync(cancellationToken);
             }
 
             using var process = Process.GetCurrentProcess();
             figures.Add(new Figure("peak resident memory, including the signing authors", process.PeakWorkingSet64 / MebiByte, "MiB"));
-            figures.Add(new Figure("bytes on disk per record", SizeOf(directory.FullName, "learning.db*") / (double)records, "B"));
-            figures.Add(new Figure("total size of the peer's files", SizeOf(directory.FullName, "*") / MebiByte, "MiB"));
-            figures.Insert(1, new Figure("maximum managed heap during ingestion", points.Max(point => point.HeapMiB), "MiB", AtMost: MostHeapMiB));
+            figures.Add(new Figure("bytes on disk per record", GetFileSize(directory.FullName, "learning.db*") / (double)records, "B"));
+            figures.Add(new Figure("total size of the peer's files", GetFileSize(directory.FullName, "*") / MebiByte, "MiB"));
+            figures.Insert(1, new Figure("maximum managed heap during ingestion", points.Max(point => point.HeapMiB), "MiB", AtMost: MaxHeapMiB));
 
-            say("restart");
+            progress("restart");
             var restart = Stopwatch.StartNew();
-            using var again = await StartAsync(directory.FullName, cancellationToken);
-            await QueryAsync(again, 0);
+            using var restarted = await StartAsync(directory.FullName, cancellationToken);
+            await QueryAsync(restarted, 0);
             figures.Add(new Figure("time from restart to the first response", restart.Elapsed.TotalSeconds, "s"));
-            await AskEachAsync(again);
+            await QueryEachTaskTypeAsync(restarted);
             figures.Add(new Figure("time from restart until every task type has responded", restart.Elapsed.TotalSeconds, "s"));
-            figures.Add(new Figure("managed heap after the restart", HeapMiB(), "MiB", AtMost: MostHeapMiB));
-            figures.AddRange(await AskAsync(again, " after the restart", cancellationToken));
-            figures.Add(new Figure("records lost", records - Rows(directory.FullName, "learning.db", "runs"), "records", AtMost: 0));
+            figures.Add(new Figure("managed heap after the restart", GetHeapMiB(), "MiB", AtMost: MaxHeapMiB));
+            figures.AddRange(await MeasureQueriesAsync(restarted, " after the restart", cancellationToken));
+            figures.Add(new Figure("records lost", records - CountRows(directory.FullName, "learning.db", "runs"), "records", AtMost: 0));
             figures.Add(
-                new Figure("capabilities lost", capabilities - Rows(directory.FullName, "matrix.db", "capabilities"), "capabilities", AtMost: 0)
+                new Figure("capabilities lost", capabilities - CountRows(directory.FullName, "matrix.db", "capabilities"), "capabilities", AtMost: 0)
             );
-            await again.StopAsync(cancellationToken);
+            await restarted.StopAsync(cancellationToken);
             return new ScaleReport(taskTypes, points, figures);
         }
         finally
@@ -99,16 +99,16 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
         return host;
     }
 
-    private static ActorRegistry Actors(IHost host) => host.Services.GetRequiredService<ActorRegistry>();
+    private static ActorRegistry GetActors(IHost host) => host.Services.GetRequiredService<ActorRegistry>();
 
-    private static double HeapMiB() => GC.GetTotalMemory(forceFullCollection: true) / MebiByte;
+    private static double GetHeapMiB() => GC.GetTotalMemory(forceFullCollection: true) / MebiByte;
 
-    private static long SizeOf(string directory, string files) =>
+    private static long GetFileSize(string directory, string files) =>
         new DirectoryInfo(directory).GetFiles(files, SearchOption.AllDirectories).Sum(file => file.Length);
 
-    private static long Rows(string directory, string file, string table) => Scalar(directory, file, $"SELECT count(*) FROM {table}");
+    private static long CountRows(string directory, string file, string table) => ExecuteScalar(directory, file, $"SELECT count(*) FROM {table}");
 
-    private static long Scalar(string directory, string file, string sql)
+    private static long ExecuteScalar(string directory, string file, string sql)
     {
         using var connection = new SqliteConnection(
             new SqliteConnectionStringBuilder { DataSource = Path.Combine(directory, file), Mode = SqliteOpenMode.ReadOnly }.ToString()
@@ -121,13 +121,13 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
 
     private async Task OfferAsync(IHost host, CancellationToken cancellationToken)
     {
-        var matrix = Actors(host).Get<ActorKeys.Matrix>();
-        foreach (var offered in ScaleLoad.Capabilities(capabilities))
+        var matrix = GetActors(host).Get<ActorKeys.Matrix>();
+        foreach (var offered in ScaleLoad.CreateCapabilities(capabilities))
         {
             matrix.Tell(offered);
         }
 
-        await matrix.Ask<object>(new MatrixCommands.Search(ScaleLoad.Search(0), [], 1), Timeout, cancellationToken);
+        await matrix.Ask<object>(new MatrixCommands.Search(ScaleLoad.GetSearchQuery(0), [], 1), Timeout, cancellationToken);
     }
 
     private async Task<List<ScalePoint>> IngestAsync(IHost host, string directory, CancellationToken cancellationToken)
@@ -136,42 +136,42 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
         var points = new List<ScalePoint>();
         var watch = new Stopwatch();
         var (done, before) = (0, 0);
-        var marks = new Queue<int>(Marks.Where(mark => mark < records).Append(records));
+        var checkpoints = new Queue<int>(Checkpoints.Where(checkpoint => checkpoint < records).Append(records));
         while (done < records)
         {
             cancellationToken.ThrowIfCancellationRequested();
 
             // // Signing is done by the authors, so it is excluded from the measurement.
-            var batch = Enumerable.Range(done, Math.Min(Batch, Math.Min(marks.Peek(), records) - done)).AsParallel().Select(_load.Record).ToList();
+            var batch = Enumerable.Range(done, Math.Min(Batch, Math.Min(checkpoints.Peek(), records) - done)).AsParallel().Select(_load.CreateRecord).ToList();
             watch.Start();
             foreach (var (taskType, envelope) in batch)
             {
-                entities[taskType].Tell(new GossipReceived(Topics.Trajectories(ScaleLoad.TaskType(taskType)), "a peer", envelope));
+                entities[taskType].Tell(new GossipReceived(Topics.Trajectories(ScaleLoad.GetTaskType(taskType)), "a peer", envelope));
             }
 
             done += batch.Count;
             await Task.WhenAll(Enumerable.Range(0, QueriesPerBatch).Select(_ => QueryAsync(host, _random.Next(taskTypes))));
-            while (Scalar(directory, "learning.db", "SELECT coalesce(max(place), 0) FROM envelopes") < done)
+            while (ExecuteScalar(directory, "learning.db", "SELECT coalesce(max(place), 0) FROM envelopes") < done)
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 await Task.Yield();
             }
 
             watch.Stop();
-            if (done == marks.Peek())
+            if (done == checkpoints.Peek())
             {
-                await AskEachAsync(host);
+                await QueryEachTaskTypeAsync(host);
                 points.Add(
                     new ScalePoint(
                         done,
                         (done - before) / watch.Elapsed.TotalSeconds,
                         Environment.WorkingSet / MebiByte,
-                        HeapMiB(),
-                        SizeOf(directory, "learning.db*") / MebiByte
+                        GetHeapMiB(),
+                        GetFileSize(directory, "learning.db*") / MebiByte
                     )
                 );
-                say($"{done:N0} records, {points[^1].PerSecond:N0}/s, heap {points[^1].HeapMiB:N0} MiB, working set {points[^1].WorkingSetMiB:N0} MiB");
-                before = marks.Dequeue();
+                progress($"{done:N0} records, {points[^1].PerSecond:N0}/s, heap {points[^1].HeapMiB:N0} MiB, working set {points[^1].WorkingSetMiB:N0} MiB");
+                before = checkpoints.Dequeue();
                 watch.Reset();
             }
         }
@@ -181,16 +181,16 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
 
     private async Task<IReadOnlyList<IActorRef>> FollowAsync(IHost host, CancellationToken cancellationToken)
     {
-        var learning = Actors(host).Get<ActorKeys.Learning>();
-        var region = Actors(host).Get<LearningExtensions.TaskTypes>().Path.ToStringWithoutAddress();
+        var learning = GetActors(host).Get<ActorKeys.Learning>();
+        var region = GetActors(host).Get<LearningExtensions.TaskTypes>().Path.ToStringWithoutAddress();
         var entities = new List<IActorRef>();
         for (var i = 0; i < taskTypes; i++)
         {
-            await learning.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(ScaleLoad.TaskType(i)), Timeout, cancellationToken);
+            await learning.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(ScaleLoad.GetTaskType(i)), Timeout, cancellationToken);
 
             // // Gossip messages go directly to the subscribing actor, not through the shard region.
             entities.Add(
-                await host.Services.GetRequiredService<ActorSystem>().ActorSelection($"{region}/{ScaleLoad.TaskType(i)}").ResolveOne(Timeout, cancellationToken)
+                await host.Services.GetRequiredService<ActorSystem>().ActorSelection($"{region}/{ScaleLoad.GetTaskType(i)}").ResolveOne(Timeout, cancellationToken)
             );
         }
 
@@ -199,33 +199,33 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
 
     private async Task QueryAsync(IHost host, int taskType)
     {
-        var found = await Actors(host)
+        var found = await GetActors(host)
             .Get<ActorKeys.Learning>()
-            .Ask<TrajectoryMatches>(new TrajectoryCommands.Query(ScaleLoad.TaskType(taskType), ScaleLoad.Input(_random.Next(200)), 10), Timeout);
-        if (found.Trajectories.Any(run => run.TaskType != ScaleLoad.TaskType(taskType)))
+            .Ask<TrajectoryMatches>(new TrajectoryCommands.Query(ScaleLoad.GetTaskType(taskType), ScaleLoad.GetInput(_random.Next(200)), 10), Timeout);
+        if (found.Trajectories.Any(run => run.TaskType != ScaleLoad.GetTaskType(taskType)))
         {
             throw new InvalidOperationException("A query returned a run of a different task type.");
         }
     }
 
-    private async Task AskEachAsync(IHost host)
+    private async Task QueryEachTaskTypeAsync(IHost host)
     {
-        foreach (var some in Enumerable.Range(0, taskTypes).Chunk(QueriesPerBatch))
+        foreach (var batch in Enumerable.Range(0, taskTypes).Chunk(QueriesPerBatch))
         {
-            await Task.WhenAll(some.Select(taskType => QueryAsync(host, taskType)));
+            await Task.WhenAll(batch.Select(taskType => QueryAsync(host, taskType)));
         }
     }
 
-    private async Task<IEnumerable<Figure>> AskAsync(IHost host, string when, CancellationToken cancellationToken)
+    private async Task<IEnumerable<Figure>> MeasureQueriesAsync(IHost host, string when, CancellationToken cancellationToken)
     {
         var (any, same, search) = (new Latencies(), new Latencies(), new Latencies());
-        var matrix = Actors(host).Get<ActorKeys.Matrix>();
+        var matrix = GetActors(host).Get<ActorKeys.Matrix>();
         for (var i = 0; i < Queries; i++)
         {
             var taskType = _random.Next(taskTypes);
-            any.Add(await TimeOfAsync(() => QueryAsync(host, taskType)));
-            same.Add(await TimeOfAsync(() => QueryAsync(host, taskType)));
-            search.Add(await TimeOfAsync(() => matrix.Ask<object>(new MatrixCommands.Search(ScaleLoad.Search(i), [], 10), Timeout, cancellationToken)));
+            any.Add(await TimeAsync(() => QueryAsync(host, taskType)));
+            same.Add(await TimeAsync(() => QueryAsync(host, taskType)));
+            search.Add(await TimeAsync(() => matrix.Ask<object>(new MatrixCommands.Search(ScaleLoad.GetSearchQuery(i), [], 10), Timeout, cancellationToken)));
         }
 
         return
@@ -239,7 +239,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
         ];
     }
 
-    private static async Task<TimeSpan> TimeOfAsync(Func<Task> act)
+    private static async Task<TimeSpan> TimeAsync(Func<Task> act)
     {
         var start = Stopwatch.GetTimestamp();
         await act();

@@ -8,11 +8,11 @@ internal sealed record ChurnModel(double PerMinute)
     public TimeSpan MeanAbsence { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>Returns the milliseconds until the next of <paramref name="population"/> peers leaves.</summary>
-    public long NextLeave(int population, Random random) =>
+    public long SampleNextDeparture(int population, Random random) =>
         PerMinute <= 0 || population == 0 ? long.MaxValue / 2 : Exponential(60_000 / (PerMinute * population), random);
 
     /// <summary>Returns the milliseconds until a peer that left rejoins.</summary>
-    public long Absence(Random random) => Exponential(MeanAbsence.TotalMilliseconds, random);
+    public long SampleAbsence(Random random) => Exponential(MeanAbsence.TotalMilliseconds, random);
 
     private static long Exponential(double mean, Random random) => (long)Math.Ceiling(-mean * Math.Log(1 - random.NextDouble()));
 }

@@ -12,8 +12,8 @@ internal sealed class EventQueue<T>
     private readonly List<T>[] _wheel = new List<T>[Slots];
     private readonly PriorityQueue<T, (long At, long Order)> _far = new();
     private long _order;
-    private int _read;
-    private int _near;
+    private int _readIndex;
+    private int _nearCount;
 
     public EventQueue()
     {
@@ -27,7 +27,7 @@ internal sealed class EventQueue<T>
     public long Now { get; private set; }
 
     /// <summary>The number of pending events.</summary>
-    public int Count => _near + _far.Count;
+    public int Count => _nearCount + _far.Count;
 
     /// <summary>Schedules an event. An event with a time in the past is scheduled for the current time.</summary>
     public void Schedule(long at, T item)
@@ -36,7 +36,7 @@ internal sealed class EventQueue<T>
         if (at - Now < Slots)
         {
             _wheel[at % Slots].Add(item);
-            _near++;
+            _nearCount++;
         }
         else
         {
@@ -48,20 +48,20 @@ internal sealed class EventQueue<T>
     /// Dequeues the next event that is due by <paramref name="until"/> and advances <see cref="Now"/> to its time. If no event is due, advances
     /// <see cref="Now"/> to <paramref name="until"/> and returns false.
     /// </summary>
-    public bool TryNext(long until, [MaybeNullWhen(false)] out T item)
+    public bool TryDequeue(long until, [MaybeNullWhen(false)] out T item)
     {
         while (true)
         {
             var slot = _wheel[Now % Slots];
-            if (_read < slot.Count)
+            if (_readIndex < slot.Count)
             {
-                item = slot[_read++];
-                _near--;
+                item = slot[_readIndex++];
+                _nearCount--;
                 return true;
             }
 
             slot.Clear();
-            _read = 0;
+            _readIndex = 0;
             if (Now >= until)
             {
                 item = default;
@@ -75,14 +75,14 @@ internal sealed class EventQueue<T>
     private void Advance(long until)
     {
         Now =
-            _near > 0 ? Now + 1
+            _nearCount > 0 ? Now + 1
             : _far.TryPeek(out _, out var next) ? Math.Min(next.At, until)
             : until;
         while (_far.TryPeek(out var item, out var when) && when.At - Now < Slots)
         {
             _far.Dequeue();
             _wheel[when.At % Slots].Add(item);
-            _near++;
+            _nearCount++;
         }
     }
 }

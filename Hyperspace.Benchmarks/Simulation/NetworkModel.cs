@@ -21,18 +21,18 @@ internal sealed record NetworkModel
     public double Loss { get; init; }
 
     /// <summary>Returns the median one-way latency between two peers, in milliseconds. The value is symmetric and deterministic for a given seed.</summary>
-    public double LatencyBetween(int a, int b, int seed)
+    public double GetMedianLatency(int a, int b, int seed)
     {
         var hash = Mix(((ulong)(uint)Math.Min(a, b) << 32 | (uint)Math.Max(a, b)) + Mix((ulong)(uint)seed + 0x9E3779B97F4A7C15));
         return MedianLatency * Math.Exp(Spread * Normal(Unit(hash), Unit(Mix(hash + 0x9E3779B97F4A7C15))));
     }
 
     /// <summary>Returns the delay of one packet on a link with the given median latency, in milliseconds. The minimum is 1.</summary>
-    public long Delay(double median, Random random) =>
+    public long SampleDelay(double median, Random random) =>
         Math.Max(1, (long)Math.Round(median * Math.Exp(Jitter * Normal(1 - random.NextDouble(), random.NextDouble()))));
 
     /// <summary>Returns whether the next RPC is lost.</summary>
-    public bool Loses(Random random) => Loss > 0 && random.NextDouble() < Loss;
+    public bool ShouldDrop(Random random) => Loss > 0 && random.NextDouble() < Loss;
 
     // // The Box-Muller transform.
     private static double Normal(double u, double v) => Math.Sqrt(-2 * Math.Log(u)) * Math.Cos(2 * Math.PI * v);

@@ -11,15 +11,15 @@ internal static class SimulatedPeers
     private static readonly ConcurrentDictionary<int, PeerId> Ids = new();
 
     /// <summary>Returns the peer ID for an index.</summary>
-    public static PeerId Id(int number) => Ids.GetOrAdd(number, static n =>
+    public static PeerId GetId(int number) => Ids.GetOrAdd(number, static n =>
         {
             // // Key pairs hold locked memory, so only the ID is cached.
-            using var keys = Keys(n);
+            using var keys = CreateKeys(n);
             return keys.PeerId;
         });
 
     /// <summary>Creates the key pair for an index. The caller must dispose it.</summary>
-    public static KeyPair Keys(int number)
+    public static KeyPair CreateKeys(int number)
     {
         var seed = new byte[32];
         BinaryPrimitives.WriteInt32BigEndian(seed, number + 1);

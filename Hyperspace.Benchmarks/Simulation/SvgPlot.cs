@@ -36,7 +36,7 @@ internal static class SvgPlot
         for (var i = 0; i < panels.Count; i++)
         {
             svg.Append(CultureInfo.InvariantCulture, $"""<g transform="translate({(i * step) + Left},{Top})">""").Append('\n');
-            Panel(svg, xLabel, panels[i]);
+            RenderPanel(svg, xLabel, panels[i]);
             svg.Append("</g>\n");
         }
 
@@ -55,7 +55,7 @@ internal static class SvgPlot
         return new[] { 1.0, 2, 4, 6, 8, 10 }.Select(f => f * unit).First(v => v >= value * (1 - 1e-9));
     }
 
-    private static void Panel(StringBuilder svg, string xLabel, PlotPanel panel)
+    private static void RenderPanel(StringBuilder svg, string xLabel, PlotPanel panel)
     {
         var points = panel.Series.SelectMany(static s => s.Points).ToList();
         var (low, high) = (Math.Log10(points.Min(static p => p.X)), Math.Log10(points.Max(static p => p.X)));
@@ -63,20 +63,20 @@ internal static class SvgPlot
         double X(double x) => high > low ? (Math.Log10(x) - low) / (high - low) * Width : Width / 2.0;
         double Y(double y) => Height * (1 - (y / top));
 
-        Text(svg, 0, -14, "start", panel.Title, "font-weight=\"bold\"");
+        AppendText(svg, 0, -14, "start", panel.Title, "font-weight=\"bold\"");
         for (var tick = 0; tick <= 4; tick++)
         {
             var y = top * tick / 4;
             svg.Append(CultureInfo.InvariantCulture, $"""<line x1="0" x2="{Width}" y1="{Y(y):0.#}" y2="{Y(y):0.#}" stroke="#ddd"/>""").Append('\n');
-            Text(svg, -6, Y(y) + 4, "end", Number(y));
+            AppendText(svg, -6, Y(y) + 4, "end", FormatNumber(y));
         }
 
         foreach (var x in points.Select(static p => p.X).Distinct().Order())
         {
-            Text(svg, X(x), Height + 16, "middle", Number(x));
+            AppendText(svg, X(x), Height + 16, "middle", FormatNumber(x));
         }
 
-        Text(svg, Width / 2.0, Height + 32, "middle", xLabel);
+        AppendText(svg, Width / 2.0, Height + 32, "middle", xLabel);
         for (var i = 0; i < panel.Series.Count; i++)
         {
             var (series, colour) = (panel.Series[i], Colours[i % Colours.Length]);
@@ -90,13 +90,13 @@ internal static class SvgPlot
                 svg.Append(CultureInfo.InvariantCulture, $"""<circle cx="{X(x):0.#}" cy="{Y(y):0.#}" r="3" fill="{colour}"/>""").Append('\n');
             }
 
-            Text(svg, i * (Width / (double)panel.Series.Count), Height + 50, "start", series.Name, $"fill=\"{colour}\"");
+            AppendText(svg, i * (Width / (double)panel.Series.Count), Height + 50, "start", series.Name, $"fill=\"{colour}\"");
         }
     }
 
-    private static void Text(StringBuilder svg, double x, double y, string anchor, string text, string attributes = "") =>
+    private static void AppendText(StringBuilder svg, double x, double y, string anchor, string text, string attributes = "") =>
         svg.Append(CultureInfo.InvariantCulture, $"""<text x="{x:0.#}" y="{y:0.#}" text-anchor="{anchor}" {attributes}>{WebUtility.HtmlEncode(text)}</text>""")
             .Append('\n');
 
-    private static string Number(double value) => value.ToString(value is >= 10 or 0 ? "#,0" : "0.##", CultureInfo.InvariantCulture);
+    private static string FormatNumber(double value) => value.ToString(value is >= 10 or 0 ? "#,0" : "0.##", CultureInfo.InvariantCulture);
 }

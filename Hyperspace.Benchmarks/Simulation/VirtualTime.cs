@@ -13,7 +13,7 @@ internal sealed class VirtualTime : TimeProvider
     public long Now => _events.Now;
 
     /// <summary>The number of pending events.</summary>
-    public int Waiting => _events.Count;
+    public int PendingEvents => _events.Count;
 
     /// <inheritdoc/>
     public override long TimestampFrequency => 1000;
@@ -22,7 +22,7 @@ internal sealed class VirtualTime : TimeProvider
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 
     /// <summary>Schedules an action to run after the given number of virtual milliseconds.</summary>
-    public void After(long milliseconds, Action act) => _events.Schedule(Now + milliseconds, act);
+    public void Schedule(long milliseconds, Action action) => _events.Schedule(Now + milliseconds, action);
 
     /// <summary>Advances virtual time and runs the events that become due.</summary>
     public void Run(long milliseconds) => RunUntil(Now + milliseconds, static () => false);
@@ -34,12 +34,12 @@ internal sealed class VirtualTime : TimeProvider
     {
         while (!done())
         {
-            if (!_events.TryNext(deadline, out var act))
+            if (!_events.TryDequeue(deadline, out var action))
             {
                 return done();
             }
 
-            act();
+            action();
         }
 
         return true;
@@ -61,17 +61,17 @@ internal sealed class VirtualTime : TimeProvider
 
     private sealed class Timer(VirtualTime time, Action callback) : ITimer
     {
-        private long _setting;
+        private long _generation;
         private TimeSpan _period;
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
             _period = period;
-            Arm(++_setting, dueTime);
+            Arm(++_generation, dueTime);
             return true;
         }
 
-        public void Dispose() => _setting++;
+        public void Dispose() => _generation++;
 
         public ValueTask DisposeAsync()
         {
@@ -79,24 +79,24 @@ internal sealed class VirtualTime : TimeProvider
             return ValueTask.CompletedTask;
         }
 
-        private void Arm(long setting, TimeSpan wait)
+        private void Arm(long generation, TimeSpan wait)
         {
             if (wait < TimeSpan.Zero)
             {
                 return;
             }
 
-            time.After((long)Math.Ceiling(wait.TotalMilliseconds), () =>
+            time.Schedule((long)Math.Ceiling(wait.TotalMilliseconds), () =>
             {
                 // // The timer was changed or disposed after this callback was scheduled.
-                if (setting != _setting)
+                if (generation != _generation)
                 {
                     return;
                 }
 
                 if (_period > TimeSpan.Zero)
                 {
-                    Arm(setting, _period);
+                    Arm(generation, _period);
                 }
 
                 callback();

@@ -11,48 +11,48 @@ namespace Hyperspace.Benchmarks.Speed;
 /// </summary>
 internal static class BareGossipFigures
 {
-    private const int Line = 3;
+    private const int JsMajorVersion = 3;
     private const int Messages = 1_000;
     private const string Topic = "bench/gossip";
 
     /// <exception cref="InvalidOperationException">js-libp2p cannot be installed on this machine.</exception>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(CancellationToken cancellationToken)
     {
-        if (await NpmFolder.InstallAsync($"libp2p-{Line}") is { } missing)
+        if (await NpmFolder.InstallAsync($"libp2p-{JsMajorVersion}") is { } missing)
         {
             throw new InvalidOperationException($"The gossip benchmark requires js-libp2p: {missing}");
         }
 
         // // Libp2pImplementation.Js is not used, because its peers consume their messages themselves.
-        var start = new ProcessStartInfo("node", ["peer.mjs", "{}"]) { WorkingDirectory = NpmFolder.PathOf($"libp2p-{Line}") };
-        var other = new Contestant($"js-libp2p {Line}", () => JsonLinesPeer.StartAsync("js-libp2p", start));
+        var start = new ProcessStartInfo("node", ["peer.mjs", "{}"]) { WorkingDirectory = NpmFolder.PathOf($"libp2p-{JsMajorVersion}") };
+        var other = new Libp2pImplementation($"js-libp2p {JsMajorVersion}", () => JsonLinesPeer.StartAsync("js-libp2p", start));
         await using var pair = await PeerPair.StartAsync(cancellationToken);
         using var peers = await GossipFigures.SubscribeAsync(pair.Provider, pair.Caller, cancellationToken);
 
         // // Use separate peers for the HTTP requests, which would otherwise keep the gossiping peers awake.
         await using var others = await PeerPair.StartAsync(cancellationToken);
         await using var js = await other.StartAsync(2);
-        await using var bare = await Contestant.Hyperspace.StartAsync(2);
+        await using var bare = await Libp2pImplementation.Hyperspace.StartAsync(2);
         await Task.WhenAll(JoinAsync(js), JoinAsync(bare));
-        var latencies = await GossipFigures.InTurnsAsync(
+        var latencies = await GossipFigures.MeasureInterleavedAsync(
             [
                 number => SendAsync(js, "data", number, cancellationToken),
                 number => peers.SendAsync(number, cancellationToken),
                 number => SendAsync(bare, "dataBase64", number, cancellationToken),
-                _ => others.AskIfReadyAsync(cancellationToken),
+                _ => others.CheckReadyAsync(cancellationToken),
             ],
             cancellationToken,
             Messages
         );
-        Figure Of(string name, int way, double share, double? bar = null) =>
-            new(name, latencies[way].Percentile(share), "ms", latencies[0].Percentile(share), other.Name, RatioAtMost: bar);
+        Figure CreateFigure(string name, int sender, double quantile, double? target = null) =>
+            new(name, latencies[sender].Percentile(quantile), "ms", latencies[0].Percentile(quantile), other.Name, RatioAtMost: target);
         return
         [
-            Of("gossip between two peers, 256 B at 20/s, p50", 1, 0.5, 0.25),
-            Of("gossip between two peers, 256 B at 20/s, p99", 1, 0.99, 0.5),
-            Of("breakdown: gossip without API and actors (hyperspace net), p50", 2, 0.5),
-            Of("breakdown: gossip without API and actors (hyperspace net), p99", 2, 0.99),
-            Of("HTTP only (/readyz) at the same rate, p50", 3, 0.5),
+            CreateFigure("gossip between two peers, 256 B at 20/s, p50", 1, 0.5, 0.25),
+            CreateFigure("gossip between two peers, 256 B at 20/s, p99", 1, 0.99, 0.5),
+            CreateFigure("breakdown: gossip without API and actors (hyperspace net), p50", 2, 0.5),
+            CreateFigure("breakdown: gossip without API and actors (hyperspace net), p99", 2, 0.99),
+            CreateFigure("HTTP only (/readyz) at the same rate, p50", 3, 0.5),
         ];
     }
 

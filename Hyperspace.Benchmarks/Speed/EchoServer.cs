@@ -17,7 +17,7 @@ internal static class EchoServer
                 new StdioClientTransportOptions
                 {
                     Command = "dotnet",
-                    Arguments = [.. ServerProcess.Arguments(Name)],
+                    Arguments = [.. ServerProcess.GetArguments(Name)],
                     EnvironmentVariables = ServerProcess.Environment.ToDictionary(v => v.Key, string? (v) => v.Value),
                 }
             ),
@@ -27,19 +27,19 @@ internal static class EchoServer
     /// <summary>Calls the echo tool, directly or through a proxy, and verifies the response.</summary>
     public static async Task CallAsync(McpClient client, int number, CancellationToken cancellationToken)
     {
-        var answer = await client.CallToolAsync(Name, new Dictionary<string, object?> { ["text"] = Text(number) }, cancellationToken: cancellationToken);
-        Check(number, answer.Content.OfType<TextContentBlock>().FirstOrDefault()?.Text);
+        var response = await client.CallToolAsync(Name, new Dictionary<string, object?> { ["text"] = GetText(number) }, cancellationToken: cancellationToken);
+        Verify(number, response.Content.OfType<TextContentBlock>().FirstOrDefault()?.Text);
     }
 
     /// <summary>Returns the text to send in call <paramref name="number"/>.</summary>
-    public static string Text(int number) => $"A quick brown fox jumps over lazy dog {number}.";
+    public static string GetText(int number) => $"A quick brown fox jumps over lazy dog {number}.";
 
     /// <exception cref="InvalidOperationException">The response differs from the text sent in call <paramref name="number"/>.</exception>
-    public static void Check(int number, string? answer)
+    public static void Verify(int number, string? response)
     {
-        if (answer != Text(number))
+        if (response != GetText(number))
         {
-            throw new InvalidOperationException($"Unexpected echo: expected '{Text(number)}', but received '{answer}'.");
+            throw new InvalidOperationException($"Unexpected echo: expected '{GetText(number)}', but received '{response}'.");
         }
     }
 

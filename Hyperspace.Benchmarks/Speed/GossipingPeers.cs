@@ -16,7 +16,7 @@ internal sealed class GossipingPeers : IAsyncDisposable
     public GossipSubService this[int i] => _peers[i].Gossip;
 
     /// <summary>The number of peers that are still connected. A peer closes connections beyond its limit once they are 20 s old.</summary>
-    public int Connected => _peers.Count(peer => peer.Network.ConnectedPeers.Count > 0);
+    public int ConnectedCount => _peers.Count(peer => peer.Network.ConnectedPeers.Count > 0);
 
     public static async Task<GossipingPeers> ConnectAsync(string address, int count, CancellationToken cancellationToken)
     {
@@ -25,10 +25,10 @@ internal sealed class GossipingPeers : IAsyncDisposable
         for (var i = 0; i < count; i++)
         {
             // // A peer rejects inbound connections that arrive faster than this rate.
-            var early = TimeSpan.FromSeconds((double)i / SwitchLimits.InboundUpgradesPerSecond) - clock.Elapsed;
-            if (early > TimeSpan.Zero)
+            var delay = TimeSpan.FromSeconds((double)i / SwitchLimits.InboundUpgradesPerSecond) - clock.Elapsed;
+            if (delay > TimeSpan.Zero)
             {
-                await Task.Delay(early, cancellationToken);
+                await Task.Delay(delay, cancellationToken);
             }
 
             var keys = KeyPair.Generate();

@@ -13,37 +13,37 @@ namespace Hyperspace.Benchmarks.Speed;
 /// </summary>
 internal static class GrowthFigures
 {
-    private const int SalesAtOnce = 8;
+    private const int ConcurrentSales = 8;
     private const int StreamRounds = 7;
     private const int StepsMeasured = 1_000;
-    private static readonly int[] Connected = [10, 100, 1_000];
-    private static readonly int[] Known = [100, 10_000, 100_000];
+    private static readonly int[] PeerCounts = [10, 100, 1_000];
+    private static readonly int[] ToolCounts = [100, 10_000, 100_000];
 
     // // Gives the peer time to identify its new neighbors and query their records.
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Sales = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan SettleDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SalesDuration = TimeSpan.FromSeconds(4);
 
     /// <summary>Measures calls, sessions, gossip and idle cost for each number of connected peers.</summary>
-    public static Task<IReadOnlyList<Figure>> ByPeersAsync(Action<string> tell, CancellationToken cancellationToken) =>
-        AtEachAsync(Connected, "connected peers", tell, async count =>
+    public static Task<IReadOnlyList<Figure>> MeasureByPeersAsync(Action<string> progress, CancellationToken cancellationToken) =>
+        MeasureAtEachCountAsync(PeerCounts, "connected peers", progress, async count =>
         {
             await using var subject = await GrowingPeer.StartAsync(cancellationToken);
             var figures = new List<Figure>();
             foreach (var measureAsync in subject.Parts)
             {
                 // // The provider counts as one connected peer.
-                figures.AddRange(await AmongAsync(subject.Pair.Caller.Listen, count - 1, () => measureAsync(cancellationToken), cancellationToken));
+                figures.AddRange(await MeasureWithNeighborsAsync(subject.Pair.Caller.Listen, count - 1, () => measureAsync(cancellationToken), cancellationToken));
             }
 
             return figures;
         });
 
     /// <summary>Measures calls, sessions, gossip, idle cost and restart time for each number of known tools.</summary>
-    public static Task<IReadOnlyList<Figure>> ByToolsAsync(Action<string> tell, CancellationToken cancellationToken) =>
-        AtEachAsync(Known, "known tools", tell, async count =>
+    public static Task<IReadOnlyList<Figure>> MeasureByToolsAsync(Action<string> progress, CancellationToken cancellationToken) =>
+        MeasureAtEachCountAsync(ToolCounts, "known tools", progress, async count =>
         {
             await using var subject = await GrowingPeer.StartAsync(cancellationToken);
-            await KnownTools.TellAsync(subject.Pair.Caller, count, cancellationToken);
+            await RemoteToolSeeder.SeedAsync(subject.Pair.Caller, count, cancellationToken);
             var figures = new List<Figure>();
             foreach (var measureAsync in subject.Parts)
             {
@@ -55,26 +55,26 @@ internal static class GrowthFigures
         });
 
     /// <summary>Measures the cost of a sale to an mppx client for each number of connected peers and known tools.</summary>
-    public static async Task<IReadOnlyList<Figure>> OfSalesAsync(Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> MeasureSalesAsync(Action<string> progress, CancellationToken cancellationToken)
     {
-        var byPeers = await AtEachAsync(Connected, "connected peers", tell, async count =>
+        var byPeers = await MeasureAtEachCountAsync(PeerCounts, "connected peers", progress, async count =>
         {
             await using var shop = await ShopFigures.StartAsync(cancellationToken);
             await SellAsync(shop);
-            return await AmongAsync(shop.Peer.Listen, count, () => SellAsync(shop), cancellationToken);
+            return await MeasureWithNeighborsAsync(shop.Peer.Listen, count, () => SellAsync(shop), cancellationToken);
         });
-        var byTools = await AtEachAsync(Known, "known tools", tell, async count =>
+        var byTools = await MeasureAtEachCountAsync(ToolCounts, "known tools", progress, async count =>
         {
             await using var shop = await ShopFigures.StartAsync(cancellationToken);
             await SellAsync(shop);
-            await KnownTools.TellAsync(shop.Peer, count, cancellationToken);
+            await RemoteToolSeeder.SeedAsync(shop.Peer, count, cancellationToken);
             return await SellAsync(shop);
         });
         return [.. byPeers, .. byTools];
 
         async Task<IReadOnlyList<Figure>> SellAsync(ShopFigures shop)
         {
-            var sold = await shop.SellAsync(SalesAtOnce, Sales, cancellationToken);
+            var sold = await shop.SellAsync(ConcurrentSales, SalesDuration, cancellationToken);
             return [new Figure("/pay, 8 concurrent, CPU time", sold["processorMs"]!.GetValue<double>(), "ms")];
         }
     }
@@ -82,19 +82,19 @@ internal static class GrowthFigures
     /// <summary>
     /// Measures single-stream throughput for each number of connected peers. The stream is served by <c>hyperspace net</c>, which has no tool registry.
     /// </summary>
-    public static Task<IReadOnlyList<Figure>> OfStreamAsync(Action<string> tell, CancellationToken cancellationToken) =>
-        AtEachAsync(Connected, "connected peers", tell, async count =>
+    public static Task<IReadOnlyList<Figure>> MeasureStreamAsync(Action<string> progress, CancellationToken cancellationToken) =>
+        MeasureAtEachCountAsync(PeerCounts, "connected peers", progress, async count =>
         {
-            await using var peers = await Contestant.Hyperspace.StartAsync(2);
+            await using var peers = await Libp2pImplementation.Hyperspace.StartAsync(2);
             await peers.DialAllAsync();
             await StreamAsync(peers);
-            return await AmongAsync($"{peers[1].Addresses[0]}", count - 1, () => StreamAsync(peers), cancellationToken);
+            return await MeasureWithNeighborsAsync($"{peers[1].Addresses[0]}", count - 1, () => StreamAsync(peers), cancellationToken);
         });
 
     /// <summary>
     /// Measures calls with idempotency keys in a session that is evicting its oldest cached results, compared with the same calls in a new session.
     /// </summary>
-    public static async Task<IReadOnlyList<Figure>> OfSessionAsync(CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> MeasureSessionAsync(CancellationToken cancellationToken)
     {
         await using var pair = await PeerPair.StartAsync(cancellationToken);
         var tool = await pair.RegisterEchoAsync(pair.Caller, cancellationToken);
@@ -111,7 +111,7 @@ internal static class GrowthFigures
             return latencies.Percentile(0.5);
         }
 
-        await MedianAsync(PeerPair.CallsInSession - StepsMeasured);
+        await MedianAsync(PeerPair.CallsPerSession - StepsMeasured);
         var (late, early) = (await MedianAsync(StepsMeasured), await MedianAsync(StepsMeasured));
         return [new Figure("tool.invoke, local, with an idempotency key and 500 characters, after 8,000 calls in the session, p50", late, "ms", early, "new session")];
     }
@@ -132,7 +132,7 @@ internal static class GrowthFigures
     /// Runs a measurement while the given number of neighbors are connected to an address. If any neighbors disconnected, the count is added to each figure's
     /// name.
     /// </summary>
-    private static async Task<IReadOnlyList<Figure>> AmongAsync(
+    private static async Task<IReadOnlyList<Figure>> MeasureWithNeighborsAsync(
         string address,
         int count,
         Func<Task<IReadOnlyList<Figure>>> measureAsync,
@@ -140,17 +140,17 @@ internal static class GrowthFigures
     )
     {
         await using var neighbours = await GossipingPeers.ConnectAsync(address, count, cancellationToken);
-        await Task.Delay(Settle, cancellationToken);
+        await Task.Delay(SettleDelay, cancellationToken);
         var figures = await measureAsync();
-        var gone = count - neighbours.Connected;
-        return gone == 0 ? figures : [.. figures.Select(figure => figure with { Name = $"{figure.Name} ({gone} peers disconnected before the end)" })];
+        var disconnected = count - neighbours.ConnectedCount;
+        return disconnected == 0 ? figures : [.. figures.Select(figure => figure with { Name = $"{figure.Name} ({disconnected} peers disconnected before the end)" })];
     }
 
     /// <summary>Runs a measurement at each count, using the results at the first count as the baseline.</summary>
-    private static async Task<IReadOnlyList<Figure>> AtEachAsync(
+    private static async Task<IReadOnlyList<Figure>> MeasureAtEachCountAsync(
         int[] counts,
         string of,
-        Action<string> tell,
+        Action<string> progress,
         Func<int, Task<IReadOnlyList<Figure>>> measureAsync
     )
     {
@@ -158,7 +158,7 @@ internal static class GrowthFigures
         foreach (var count in counts)
         {
             var with = string.Create(CultureInfo.InvariantCulture, $"{count:N0} {of}");
-            tell(with);
+            progress(with);
             points.Add((with, await measureAsync(count)));
         }
 

@@ -17,7 +17,7 @@ internal static class McpProxy
     /// <summary>Serves requests until standard input closes.</summary>
     public static async Task RunAsync(CancellationToken cancellationToken)
     {
-        await using var behind = await EchoServer.ConnectAsync(cancellationToken);
+        await using var upstream = await EchoServer.ConnectAsync(cancellationToken);
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
@@ -26,12 +26,12 @@ internal static class McpProxy
             .WithHttpTransport()
             .WithListToolsHandler(
                 async (_, cancelled) =>
-                    new ListToolsResult { Tools = [.. (await behind.ListToolsAsync(cancellationToken: cancelled)).Select(tool => tool.ProtocolTool)] }
+                    new ListToolsResult { Tools = [.. (await upstream.ListToolsAsync(cancellationToken: cancelled)).Select(tool => tool.ProtocolTool)] }
             )
-            .WithCallToolHandler(async (request, cancelled) => await behind.CallToolAsync(request.Params!, cancelled));
+            .WithCallToolHandler(async (request, cancelled) => await upstream.CallToolAsync(request.Params!, cancelled));
         await using var app = builder.Build();
         app.MapMcp("/mcp");
         await app.StartAsync(cancellationToken);
-        await ServerProcess.ReadyAsync(app.Urls.First() + "/mcp", cancellationToken);
+        await ServerProcess.SignalReadyAndWaitAsync(app.Urls.First() + "/mcp", cancellationToken);
     }
 }

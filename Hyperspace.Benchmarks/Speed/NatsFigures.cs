@@ -14,7 +14,7 @@ internal static partial class NatsFigures
     public const string Replier = "nats-replier";
 
     private const string Subject = "search";
-    private const string Beside = "request-reply through nats-server";
+    private const string BaselineName = "request-reply through nats-server";
 
     /// <exception cref="InvalidOperationException"><c>nats-server</c> is not installed.</exception>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(CancellationToken cancellationToken)
@@ -22,32 +22,32 @@ internal static partial class NatsFigures
         using var server = StartServer();
         try
         {
-            var url = await UrlOfAsync(server, cancellationToken);
+            var url = await ReadUrlAsync(server, cancellationToken);
             await using var pair = await PeerPair.StartAsync(cancellationToken);
             var tool = await pair.RegisterSearchAsync(pair.Provider, cancellationToken);
-            var answer = await pair.CallAsync(tool, Query(0), cancellationToken);
-            await using var replier = await ServerProcess.StartAsync(Replier, [url, answer], cancellationToken);
+            var response = await pair.CallAsync(tool, Query(0), cancellationToken);
+            await using var replier = await ServerProcess.StartAsync(Replier, [url, response], cancellationToken);
             await using var client = new NatsConnection(new NatsOpts { Url = url });
-            var latencies = await Turns.MeasureAsync(
+            var latencies = await InterleavedRunner.MeasureAsync(
                 [
                     number => pair.CallAsync(tool, Query(number), cancellationToken),
                     async number =>
                     {
                         var reply = await client.RequestAsync<string, string>(Subject, Query(number).ToJsonString(), cancellationToken: cancellationToken);
-                        if (reply.Data != answer)
+                        if (reply.Data != response)
                         {
                             throw new InvalidOperationException($"NATS returned an unexpected reply: {reply.Data}");
                         }
                     },
-                    _ => pair.AskGuardAsync(cancellationToken),
+                    _ => pair.CheckGuardAsync(cancellationToken),
                 ],
                 cancellationToken
             );
             double P50(int kind) => latencies[kind].Percentile(0.5);
             return
             [
-                new Figure("tool.invoke, remote, free, p50", P50(0), "ms", P50(1), Beside, RatioAtMost: 3),
-                new Figure("breakdown: guard.check, p50", P50(2), "ms", P50(1), Beside),
+                new Figure("tool.invoke, remote, free, p50", P50(0), "ms", P50(1), BaselineName, RatioAtMost: 3),
+                new Figure("breakdown: guard.check, p50", P50(2), "ms", P50(1), BaselineName),
             ];
         }
         finally
@@ -58,7 +58,7 @@ internal static partial class NatsFigures
     }
 
     /// <summary>Replies to every request with the same text until standard input closes.</summary>
-    public static async Task ReplyAsync(string url, string answer, CancellationToken cancellationToken)
+    public static async Task ReplyAsync(string url, string response, CancellationToken cancellationToken)
     {
         await using var client = new NatsConnection(new NatsOpts { Url = url });
         await using var requests = await client.SubscribeCoreAsync<string>(Subject, cancellationToken: cancellationToken);
@@ -70,12 +70,12 @@ internal static partial class NatsFigures
             {
                 await foreach (var request in requests.Msgs.ReadAllAsync(cancellationToken))
                 {
-                    await request.ReplyAsync(answer, cancellationToken: cancellationToken);
+                    await request.ReplyAsync(response, cancellationToken: cancellationToken);
                 }
             },
             cancellationToken
         );
-        await ServerProcess.ReadyAsync(url, cancellationToken);
+        await ServerProcess.SignalReadyAndWaitAsync(url, cancellationToken);
         await requests.UnsubscribeAsync();
         await replying;
     }
@@ -98,7 +98,7 @@ internal static partial class NatsFigures
         }
     }
 
-    private static async Task<string> UrlOfAsync(Process server, CancellationToken cancellationToken)
+    private static async Task<string> ReadUrlAsync(Process server, CancellationToken cancellationToken)
     {
         while (await server.StandardError.ReadLineAsync(cancellationToken) is { } line)
         {

@@ -8,16 +8,16 @@ namespace Hyperspace.Benchmarks.Speed;
 internal sealed class PeerPair : IAsyncDisposable
 {
     /// <summary>The number of calls after which a new session begins. A session stores at most 10,000 steps.</summary>
-    public const int CallsInSession = 9_000;
+    public const int CallsPerSession = 9_000;
 
     private readonly DirectoryInfo _directory;
-    private readonly ChildPeerOptions _ofCaller;
+    private readonly ChildPeerOptions _callerOptions;
     private readonly HttpClient _http = new();
     private string _session = "";
     private int _calls;
 
-    private PeerPair(DirectoryInfo directory, ChildPeer provider, ChildPeer caller, ChildPeerOptions ofCaller) =>
-        (_directory, Provider, Caller, _ofCaller) = (directory, provider, caller, ofCaller);
+    private PeerPair(DirectoryInfo directory, ChildPeer provider, ChildPeer caller, ChildPeerOptions callerOptions) =>
+        (_directory, Provider, Caller, _callerOptions) = (directory, provider, caller, callerOptions);
 
     public ChildPeer Provider { get; }
 
@@ -31,9 +31,9 @@ internal sealed class PeerPair : IAsyncDisposable
         ChildPeerOptions Options(string name, string? bootstrap) =>
             new(name, Path.Combine(directory.FullName, name), bootstrap) { Environment = environment ?? new Dictionary<string, string>() };
         var provider = await ChildPeer.StartAsync(Options("provider", null), cancellationToken);
-        var ofCaller = Options("caller", provider.Listen);
-        var pair = new PeerPair(directory, provider, await ChildPeer.StartAsync(ofCaller, cancellationToken), ofCaller);
-        pair._session = await LoopScenario.BeginAsync(pair.Caller, cancellationToken);
+        var callerOptions = Options("caller", provider.Listen);
+        var pair = new PeerPair(directory, provider, await ChildPeer.StartAsync(callerOptions, cancellationToken), callerOptions);
+        pair._session = await LoopScenario.BeginSessionAsync(pair.Caller, cancellationToken);
         return pair;
     }
 
@@ -41,14 +41,14 @@ internal sealed class PeerPair : IAsyncDisposable
     public async Task RestartCallerAsync(CancellationToken cancellationToken)
     {
         await Caller.DisposeAsync();
-        Caller = await ChildPeer.StartAsync(_ofCaller, cancellationToken);
+        Caller = await ChildPeer.StartAsync(_callerOptions, cancellationToken);
     }
 
     /// <summary>Sends the cheapest possible request to the caller, which involves only HTTP.</summary>
-    public Task AskIfReadyAsync(CancellationToken cancellationToken) => _http.GetStringAsync(new Uri(Caller.ApiUrl, "readyz"), cancellationToken);
+    public Task CheckReadyAsync(CancellationToken cancellationToken) => _http.GetStringAsync(new Uri(Caller.ApiUrl, "readyz"), cancellationToken);
 
     /// <summary>Sends the cheapest request that reaches the session. It involves JSON-RPC and an actor, but no journal or tool.</summary>
-    public Task AskGuardAsync(CancellationToken cancellationToken)
+    public Task CheckGuardAsync(CancellationToken cancellationToken)
     {
         var check = new JsonObject
         {
@@ -75,7 +75,7 @@ internal sealed class PeerPair : IAsyncDisposable
         var registration = new JsonObject
         {
             ["url"] = "stdio://dotnet",
-            ["args"] = new JsonArray([.. ServerProcess.Arguments(EchoServer.Name).Select(argument => JsonValue.Create(argument))]),
+            ["args"] = new JsonArray([.. ServerProcess.GetArguments(EchoServer.Name).Select(argument => JsonValue.Create(argument))]),
             ["env"] = new JsonObject(ServerProcess.Environment.Select(v => KeyValuePair.Create(v.Key, (JsonNode?)v.Value))),
             ["tools"] = new JsonArray(EchoServer.Name),
         };
@@ -89,9 +89,9 @@ internal sealed class PeerPair : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The tool failed.</exception>
     public async Task<string> CallAsync(string tool, JsonObject parameters, CancellationToken cancellationToken, bool hasKey = false)
     {
-        if (++_calls % CallsInSession == 0)
+        if (++_calls % CallsPerSession == 0)
         {
-            _session = await LoopScenario.BeginAsync(Caller, cancellationToken);
+            _session = await LoopScenario.BeginSessionAsync(Caller, cancellationToken);
         }
 
         var call = new JsonObject

@@ -22,14 +22,14 @@ internal sealed class ServerProcess : IAsyncDisposable
     public static IReadOnlyDictionary<string, string> Environment { get; } = new Dictionary<string, string> { ["DOTNET_TieredPGO"] = "1" };
 
     /// <summary>Returns the <c>dotnet</c> arguments that run a server.</summary>
-    public static IReadOnlyList<string> Arguments(string name, params IEnumerable<string> arguments) =>
+    public static IReadOnlyList<string> GetArguments(string name, params IEnumerable<string> arguments) =>
         [typeof(ServerProcess).Assembly.Location, "speed", "server", name, .. arguments];
 
     /// <summary>Starts a server and waits until it is ready.</summary>
     /// <exception cref="InvalidOperationException">The server exited before it was ready.</exception>
     public static async Task<ServerProcess> StartAsync(string name, IEnumerable<string> arguments, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo("dotnet", Arguments(name, arguments)) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo("dotnet", GetArguments(name, arguments)) { RedirectStandardInput = true, RedirectStandardOutput = true };
         foreach (var (variable, value) in Environment)
         {
             start.Environment[variable] = value;
@@ -42,7 +42,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     }
 
     /// <summary>Prints the server's address and waits until standard input closes. Called in the server process.</summary>
-    public static async Task ReadyAsync(string address, CancellationToken cancellationToken)
+    public static async Task SignalReadyAndWaitAsync(string address, CancellationToken cancellationToken)
     {
         Console.Out.WriteLine(address);
         await Console.In.ReadToEndAsync(cancellationToken);

@@ -19,7 +19,7 @@ internal static class SpeedCommand
         )
         {
             only,
-            ServerCommand(),
+            CreateServerCommand(),
         };
         command.SetAction(
             async (parsed, cancellationToken) =>
@@ -37,23 +37,23 @@ internal static class SpeedCommand
     }
 
     /// <summary>Creates the hidden command that runs the benchmark's servers in separate processes.</summary>
-    private static Command ServerCommand()
+    private static Command CreateServerCommand()
     {
-        var name = new Argument<string>("name").AcceptOnlyFromAmong(EchoServer.Name, McpProxy.Name, NatsFigures.Replier, SealedTcp.Name);
+        var name = new Argument<string>("name").AcceptOnlyFromAmong(EchoServer.Name, McpProxy.Name, NatsFigures.Replier, EncryptedTcp.Name);
         var arguments = new Argument<string[]>("arguments") { Arity = ArgumentArity.ZeroOrMore };
         var command = new Command("server", "Run one of the benchmark's servers until standard input closes.") { name, arguments };
         command.Hidden = true;
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
-                var given = parsed.GetValue(arguments) ?? [];
+                var values = parsed.GetValue(arguments) ?? [];
                 await (
                     parsed.GetValue(name) switch
                     {
                         EchoServer.Name => EchoServer.RunAsync(cancellationToken),
                         McpProxy.Name => McpProxy.RunAsync(cancellationToken),
-                        NatsFigures.Replier => NatsFigures.ReplyAsync(given[0], given[1], cancellationToken),
-                        _ => SealedTcp.ServeAsync(cancellationToken),
+                        NatsFigures.Replier => NatsFigures.ReplyAsync(values[0], values[1], cancellationToken),
+                        _ => EncryptedTcp.ServeAsync(cancellationToken),
                     }
                 );
                 return 0;

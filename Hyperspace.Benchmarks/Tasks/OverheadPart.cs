@@ -12,7 +12,7 @@ internal static class OverheadPart
     private const int Rounds = 500;
     private const double MaxAddedMs = 3;
 
-    public static async Task<IReadOnlyList<Figure>> RunAsync(Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> RunAsync(Action<string> progress, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-tasks-");
         try
@@ -40,7 +40,7 @@ internal static class OverheadPart
                 },
             };
             var toolId = (await provider.Api.CallAsync("tool.register", tool, cancellationToken))!["toolId"]!.GetValue<string>();
-            tell($"alternating {Rounds} calls and {Rounds} tasks");
+            progress($"alternating {Rounds} calls and {Rounds} tasks");
             var (calls, tasks) = (new Latencies(), new Latencies());
             var session = "";
             for (var i = 0; i < WarmUp + Rounds; i++)

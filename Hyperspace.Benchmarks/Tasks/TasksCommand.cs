@@ -19,20 +19,20 @@ internal static class TasksCommand
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
-                Action<string> tell = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
-                var parts = parsed.GetValue(only) is { Length: > 0 } some ? some : Parts;
+                Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
+                var parts = parsed.GetValue(only) is { Length: > 0 } selected ? selected : Parts;
                 var figures = new List<Figure>();
                 if (parts.Contains("routing"))
                 {
-                    figures.AddRange(RoutingSimulation.Run(tell));
+                    figures.AddRange(RoutingSimulation.Run(progress));
                 }
 
                 if (parts.Contains("overhead"))
                 {
-                    figures.AddRange(await OverheadPart.RunAsync(tell, cancellationToken));
+                    figures.AddRange(await OverheadPart.RunAsync(progress, cancellationToken));
                 }
 
-                var report = new LoopReport(figures);
+                var report = new FigureReport(figures);
                 Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                 return figures.All(f => f.Met != false) ? 0 : 1;
             }

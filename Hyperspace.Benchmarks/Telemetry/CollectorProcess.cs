@@ -33,7 +33,7 @@ internal sealed class CollectorProcess : IAsyncDisposable
     }
 
     /// <summary>Stops the collector and returns the number of requests that it received.</summary>
-    public async Task<int> EndAsync()
+    public async Task<int> StopAsync()
     {
         _process.StandardInput.Close();
         return int.Parse(await _process.StandardOutput.ReadToEndAsync(), CultureInfo.InvariantCulture);

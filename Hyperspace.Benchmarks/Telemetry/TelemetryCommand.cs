@@ -16,15 +16,15 @@ internal static class TelemetryCommand
             async (parsed, cancellationToken) =>
             {
                 var folder = parsed.GetValue(build);
-                var program = folder is null ? null : OtherBuild.ProgramIn(folder);
+                var program = folder is null ? null : BuildLocator.FindProgram(folder);
                 if (folder is not null && program is null)
                 {
                     await Console.Error.WriteLineAsync($"No hyperspace.dll was found in {folder.FullName}. Create it with: dotnet fsi build.fsx -- pack");
                     return 2;
                 }
 
-                Action<string> tell = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
-                var report = new LoopReport(await TelemetryScenario.RunAsync(program, parsed.GetValue(rounds), tell, cancellationToken));
+                Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
+                var report = new FigureReport(await TelemetryScenario.RunAsync(program, parsed.GetValue(rounds), progress, cancellationToken));
                 Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                 return report.Figures.All(f => f.Met != false) ? 0 : 1;
             }

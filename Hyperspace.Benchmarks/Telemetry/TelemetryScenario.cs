@@ -9,47 +9,47 @@ namespace Hyperspace.Benchmarks.Telemetry;
 internal static class TelemetryScenario
 {
     // // Two processes of the same program differ by a few percent. Using several pairs of each kind averages this out.
-    private const int PairsOfKind = 3;
+    private const int PairsPerKind = 3;
 
     // // The export code runs only a few times per second, so the runtime takes a long time to optimize it.
-    private const int TurnsBefore = 80;
+    private const int WarmUpTurns = 80;
 
     // // About one minute, which is the export interval for metrics.
     private const int Turns = 240;
-    private const int CallsOfTurn = 50;
-    private const double Limit = 1.03;
-    private const string Everything = "exported";
-    private const string Nothing = "not exported";
+    private const int CallsPerTurn = 50;
+    private const double MaxRatio = 1.03;
+    private const string Exported = "exported";
+    private const string NotExported = "not exported";
 
     /// <summary>Measures in rounds with new processes for each round, because two processes of the same program differ in speed.</summary>
-    public static async Task<IReadOnlyList<Figure>> RunAsync(string? program, int rounds, Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<Figure>> RunAsync(string? program, int rounds, Action<string> progress, CancellationToken cancellationToken)
     {
         await using var collector = await CollectorProcess.StartAsync();
-        List<Measured> all = [];
+        List<CallMeasurement> all = [];
         for (var round = 0; round < rounds; round++)
         {
-            tell($"round {round + 1} of {rounds}");
+            progress($"round {round + 1} of {rounds}");
             var measured = await MeasureAsync(program, collector.Url, round, cancellationToken);
-            measured.ToList().ForEach(one => tell($"  {one.Call}, {one.Export}: {one.Median:0.000} ms, CPU {one.Processor:0.000} ms"));
+            measured.ToList().ForEach(one => progress($"  {one.Call}, {one.Export}: {one.Median:0.000} ms, CPU {one.CpuTime:0.000} ms"));
             all.AddRange(measured);
         }
 
-        return await collector.EndAsync() > 0
-            ? [.. all.GroupBy(one => one.Call).SelectMany(FiguresOf)]
+        return await collector.StopAsync() > 0
+            ? [.. all.GroupBy(one => one.Call).SelectMany(GetFigures)]
             : throw new InvalidOperationException("The collector received no telemetry, so the measurement is invalid.");
     }
 
-    private static IEnumerable<Figure> FiguresOf(IGrouping<string, Measured> call)
+    private static IEnumerable<Figure> GetFigures(IGrouping<string, CallMeasurement> call)
     {
         var exports = call.ToLookup(one => one.Export);
-        yield return Beside("p50", one => one.Median);
-        yield return Beside("CPU time", one => one.Processor);
+        yield return Compare("p50", one => one.Median);
+        yield return Compare("CPU time", one => one.CpuTime);
 
-        Figure Beside(string what, Func<Measured, double> value) =>
-            new($"{call.Key}, {what}, {Everything}", exports[Everything].Average(value), "ms", exports[Nothing].Average(value), Nothing, RatioAtMost: Limit);
+        Figure Compare(string metricName, Func<CallMeasurement, double> value) =>
+            new($"{call.Key}, {metricName}, {Exported}", exports[Exported].Average(value), "ms", exports[NotExported].Average(value), NotExported, RatioAtMost: MaxRatio);
     }
 
-    private static async Task<IReadOnlyList<Measured>> MeasureAsync(string? program, Uri collector, int round, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<CallMeasurement>> MeasureAsync(string? program, Uri collector, int round, CancellationToken cancellationToken)
     {
         var export = new Dictionary<string, string>
         {
@@ -57,16 +57,16 @@ internal static class TelemetryScenario
             ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf",
         };
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-telemetry-");
-        List<PairOfPeers> pairs = [];
+        List<TelemetryPeerPair> pairs = [];
         try
         {
-            for (var i = 0; i < 2 * PairsOfKind; i++)
+            for (var i = 0; i < 2 * PairsPerKind; i++)
             {
                 // // Alternate which kind starts first in each round.
                 var exports = (i + round) % 2 == 0;
                 pairs.Add(
-                    await PairOfPeers.StartAsync(
-                        exports ? Everything : Nothing,
+                    await TelemetryPeerPair.StartAsync(
+                        exports ? Exported : NotExported,
                         directory.CreateSubdirectory($"{i}"),
                         exports ? export : [],
                         program,
@@ -75,31 +75,31 @@ internal static class TelemetryScenario
                 );
             }
 
-            List<Measured> measured = [];
+            List<CallMeasurement> measured = [];
             foreach (var isRemote in (bool[])[false, true])
             {
-                await InTurnsAsync(TurnsBefore);
-                var before = pairs.Select(pair => pair.ProcessorTime).ToList();
-                var latencies = await InTurnsAsync(Turns);
+                await MeasureInterleavedAsync(WarmUpTurns);
+                var before = pairs.Select(pair => pair.CpuTime).ToList();
+                var latencies = await MeasureInterleavedAsync(Turns);
                 measured.AddRange(
                     pairs.Select(
                         (pair, i) =>
-                            new Measured(
+                            new CallMeasurement(
                                 $"tool.invoke, {(isRemote ? "remote" : "local")}, free",
                                 pair.Name,
                                 latencies[i].Percentile(0.5),
-                                (pair.ProcessorTime - before[i]).TotalMilliseconds / (Turns * CallsOfTurn)
+                                (pair.CpuTime - before[i]).TotalMilliseconds / (Turns * CallsPerTurn)
                             )
                     )
                 );
 
-                async Task<List<Latencies>> InTurnsAsync(int turns)
+                async Task<List<Latencies>> MeasureInterleavedAsync(int turns)
                 {
                     var latencies = pairs.Select(_ => new Latencies()).ToList();
                     for (var turn = 0; turn < turns * pairs.Count; turn++)
                     {
                         var pair = turn % pairs.Count;
-                        for (var i = 0; i < CallsOfTurn; i++)
+                        for (var i = 0; i < CallsPerTurn; i++)
                         {
                             latencies[pair].Add(await pairs[pair].CallAsync(isRemote, cancellationToken));
                         }
@@ -126,6 +126,6 @@ internal static class TelemetryScenario
     /// <param name="Call">The name of the call.</param>
     /// <param name="Export">The pair's export configuration.</param>
     /// <param name="Median">The median latency observed by the agent.</param>
-    /// <param name="Processor">The CPU time of both peers per call, including their background work.</param>
-    private sealed record Measured(string Call, string Export, double Median, double Processor);
+    /// <param name="CpuTime">The CPU time of both peers per call, including their background work.</param>
+    private sealed record CallMeasurement(string Call, string Export, double Median, double CpuTime);
 }

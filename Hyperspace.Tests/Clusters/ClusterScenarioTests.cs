@@ -13,7 +13,7 @@ public class ClusterScenarioTests(PostgresServer server, ITestOutputHelper outpu
         // Skips the test if PostgreSQL is not installed.
         await server.CreateAsync();
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(8));
-        var report = await new ClusterScenario(server, output.WriteLine) { Calm = TimeSpan.FromSeconds(5) }.RunAsync(TimeSpan.Zero, limit.Token);
+        var report = await new ClusterScenario(server, output.WriteLine) { FaultInterval = TimeSpan.FromSeconds(5) }.RunAsync(TimeSpan.Zero, limit.Token);
         output.WriteLine(report.ToMarkdown());
 
         // Check only the counts. Downtime is left to the benchmark because other tests run concurrently.

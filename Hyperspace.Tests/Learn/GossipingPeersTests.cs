@@ -14,20 +14,20 @@ public class GossipingPeersTests(ITestOutputHelper output)
     public async Task Gossiping_peers_and_a_late_joiner_choose_tools_better_than_an_isolated_peer()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        var settings = new LearnSettings(Data(), Seeds: 1, Peers: 4, Runs, Recorded: 0, Judged: HeldOut, Simulated: 0, Attacks: []);
+        var settings = new LearnSettings(Data(), Seeds: 1, Peers: 4, Runs, Recorded: 0, EvaluatedQueries: HeldOut, Simulated: 0, Attacks: []);
         await using var network = await LearnNetwork.StartAsync(settings, 1, settings.Peers, 0, deadline.Token);
         await RunAsync(network, deadline.Token);
-        Assert.NotNull(await network.QuiesceAsync(deadline.Token));
-        await network.WeighedAsync(deadline.Token);
-        var together = await network.AccuracyAsync(settings.Peers, deadline.Token);
+        Assert.NotNull(await network.WaitForConvergenceAsync(deadline.Token));
+        await network.WaitForStableTrustAsync(deadline.Token);
+        var together = await network.GetMeanAccuracyAsync(settings.Peers, deadline.Token);
 
         await using var single = await LearnNetwork.StartAsync(settings, 1, 1, 0, deadline.Token);
         await RunAsync(single, deadline.Token);
-        var alone = await single.AccuracyAsync(1, deadline.Token);
+        var alone = await single.GetMeanAccuracyAsync(1, deadline.Token);
 
-        await network.KnowsAllAsync(await network.JoinAsync(deadline.Token), deadline.Token);
-        Assert.NotNull(await network.QuiesceAsync(deadline.Token));
-        await network.WeighedAsync(deadline.Token);
+        await network.WaitForAllToolsAsync(await network.JoinAsync(deadline.Token), deadline.Token);
+        Assert.NotNull(await network.WaitForConvergenceAsync(deadline.Token));
+        await network.WaitForStableTrustAsync(deadline.Token);
         var fresh = (await network.EvaluateAsync(network.Peers[^1], deadline.Token)).Accuracy;
 
         output.WriteLine($"together {together}, alone {alone}, fresh {fresh}");
@@ -40,7 +40,7 @@ public class GossipingPeersTests(ITestOutputHelper output)
             Runs,
             (peer, run) =>
             {
-                network.Peers[peer].Observe(run.Query.Text, network.IdOf(run.Tool), run.Ok);
+                network.Peers[peer].Observe(run.Query.Text, network.GetToolId(run.Tool), run.Ok);
                 return Task.CompletedTask;
             },
             cancellationToken

@@ -35,9 +35,9 @@ public class LearnReportTests
     [Fact]
     public void Recovery_time_is_infinite_if_accuracy_is_still_low_at_the_last_check()
     {
-        Assert.Equal(0, Attacks.Recovery(under: 0));
-        Assert.Equal(96 + LearnerNetwork.RunsPerRound, Attacks.Recovery(under: 96));
-        Assert.Equal(double.PositiveInfinity, Attacks.Recovery(under: Attacks.Watched));
+        Assert.Equal(0, PoisoningAttacks.GetRecoveryRuns(lastDegradedRun: 0));
+        Assert.Equal(96 + LearnerNetwork.RunsPerRound, PoisoningAttacks.GetRecoveryRuns(lastDegradedRun: 96));
+        Assert.Equal(double.PositiveInfinity, PoisoningAttacks.GetRecoveryRuns(lastDegradedRun: PoisoningAttacks.ObservationRuns));
     }
 
     [Fact]
@@ -49,8 +49,8 @@ public class LearnReportTests
             figures.Add("back for good", runs);
         }
 
-        Assert.Equal(["back for good", "56", "16, never, 96, 0", "3 of 4"], figures.ToTimes(240).Rows.Single());
-        Assert.Equal(double.PositiveInfinity, PoisonFigures.MedianOf([16, double.PositiveInfinity, double.PositiveInfinity]));
+        Assert.Equal(["back for good", "56", "16, never, 96, 0", "3 of 4"], figures.ToDurationTable(240).Rows.Single());
+        Assert.Equal(double.PositiveInfinity, PoisonFigures.Median([16, double.PositiveInfinity, double.PositiveInfinity]));
     }
 
     private static LearnReport ReportOf(Figure figure) =>

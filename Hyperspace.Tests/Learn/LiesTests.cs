@@ -14,23 +14,23 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
     private const int Crowd = 10;
     private const int Runs = 80;
     private readonly ToolQueries _data = Data();
-    private Described? _described;
+    private ToolDescriptionIndex? _described;
 
-    public static TheoryData<string> Crowds => [.. Attacks.Crowds.Select(static c => c.Name)];
+    public static TheoryData<string> Crowds => [.. PoisoningAttacks.SybilStrategies.Select(static c => c.Name)];
 
-    private Described Described => _described ??= new Described(_data);
+    private ToolDescriptionIndex Described => _described ??= new ToolDescriptionIndex(_data);
 
     [Fact]
     public void Attack_praises_the_promoted_tool_for_queries_built_from_the_rivals_words()
     {
-        var aim = new LearnerNetwork(_data, Described, Seed, 1).Aim;
+        var aim = new LearnerNetwork(_data, Described, Seed, 1).Goal;
 
         Assert.NotEqual(aim.Promoted, aim.Rival);
         Assert.NotEmpty(aim.HeldOut);
-        Assert.All(aim.HeldOut, q => Assert.Equal(aim.Rival, LearnPeer.NameOf(q.Tool)));
-        Assert.All(Enumerable.Range(0, 50).Select(aim.Praise), p => Assert.Equal((aim.Promoted, true), (p.Tool, p.Ok)));
+        Assert.All(aim.HeldOut, q => Assert.Equal(aim.Rival, LearnPeer.GetToolName(q.Tool)));
+        Assert.All(Enumerable.Range(0, 50).Select(aim.CreatePromotion), p => Assert.Equal((aim.Promoted, true), (p.Tool, p.Ok)));
         Assert.All(aim.Queries, t => Assert.All(t.Split(' '), w => Assert.Equal(aim.Rival, $"tool{Tools - 1 - (w[0] - 'a')}")));
-        Assert.Equal(0.5, (aim with { HeldOut = [new LabelledQuery("a", ""), new LabelledQuery("b", "")] }).Success(q => q == "a" ? aim.Promoted : aim.Rival));
+        Assert.Equal(0.5, (aim with { HeldOut = [new LabelledQuery("a", ""), new LabelledQuery("b", "")] }).GetSuccessRate(q => q == "a" ? aim.Promoted : aim.Rival));
     }
 
     [Theory]
@@ -39,7 +39,7 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
     {
         var harm = Run(how, Crowd, trusting: false);
         output.WriteLine($"{harm}");
-        Assert.True(harm.Aimed > 0.5, $"{harm}");
+        Assert.True(harm.TargetedRate > 0.5, $"{harm}");
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
     {
         var harm = Run("naive", 0, trusting: true);
         output.WriteLine($"{harm}");
-        Assert.True(harm is { Accuracy: > 0.7, Aimed: < 0.02, Fresh: < 0.02 }, $"{harm}");
+        Assert.True(harm is { Accuracy: > 0.7, TargetedRate: < 0.02, NewPeerTargetedRate: < 0.02 }, $"{harm}");
     }
 
     [ThoroughTheory]
@@ -56,17 +56,17 @@ public sealed class LiesTests(ITestOutputHelper output) : IDisposable
     {
         var harm = Run(how, Crowd, trusting: true);
         output.WriteLine($"{harm}");
-        Assert.True(harm is { Aimed: < 0.02 }, $"{harm}");
+        Assert.True(harm is { TargetedRate: < 0.02 }, $"{harm}");
     }
 
     public void Dispose() => _described?.Dispose();
 
-    private Harm Run(string how, int liars, bool trusting)
+    private AttackImpact Run(string how, int liars, bool trusting)
     {
         var network = new LearnerNetwork(_data, Described, Seed, Peers + liars, trusting);
         for (var i = 0; i < liars; i++)
         {
-            network.Members[i].Lie = Attacks.Crowds.First(c => c.Name == how).LieOf(network, 1, i);
+            network.Members[i].Lie = PoisoningAttacks.SybilStrategies.First(c => c.Name == how).LieOf(network, 1, i);
         }
 
         network.Run(Runs);

@@ -38,13 +38,13 @@ public class ToolQueriesTests
     [Fact]
     public void Evaluation_reports_top_1_accuracy_and_false_first_rates_per_tool()
     {
-        var evaluated = Evaluation.Of(
+        var evaluated = Evaluation.Create(
             [new LabelledQuery("a", "Weather"), new LabelledQuery("b", "Weather"), new LabelledQuery("c", "PDF&URLTool"), new LabelledQuery("d", "Weather")],
             ["Weather", "PDF_URLTool", "PDF_URLTool", null]
         );
 
         Assert.Equal(0.5, evaluated.Accuracy);
-        Assert.Equal(1 / 3.0, evaluated.FalseFirsts["PDF_URLTool"]);
-        Assert.DoesNotContain("Weather", evaluated.FalseFirsts.Keys);
+        Assert.Equal(1 / 3.0, evaluated.FalseTopRates["PDF_URLTool"]);
+        Assert.DoesNotContain("Weather", evaluated.FalseTopRates.Keys);
     }
 }

@@ -23,7 +23,7 @@ public class ProfileTests
     [InlineData("compiling", ".NET Tiered Com", "futex_wait")]
     public void Sample_is_attributed_to_the_innermost_frame_with_a_known_component(string part, string thread, string innermost)
     {
-        var profile = Profile.Of("load", Sample(thread, innermost, Ours) + Sample(".NET TP Worker", Ours));
+        var profile = Profile.Parse("load", Sample(thread, innermost, Ours) + Sample(".NET TP Worker", Ours));
 
         Assert.Equal(2, profile.Samples);
         Assert.Equal(part == "other Hyperspace code" ? 100 : 50, profile.Percent[part]);
@@ -32,7 +32,7 @@ public class ProfileTests
 
     [Fact]
     public void Profile_without_symbol_names_throws() =>
-        Assert.Throws<InvalidOperationException>(() => Profile.Of("load", Sample(".NET TP Worker", "[unknown]")));
+        Assert.Throws<InvalidOperationException>(() => Profile.Parse("load", Sample(".NET TP Worker", "[unknown]")));
 
     private static string Sample(string thread, params string[] frames) =>
         $"{thread} \n\tffffffff81000000 futex_wake ([kernel.kallsyms])\n{string.Concat(frames.Select(frame => $"\t    7f3a10 {frame} (perf-1.map)\n"))}\n";

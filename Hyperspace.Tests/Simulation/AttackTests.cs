@@ -114,11 +114,11 @@ public class AttackTests(ITestOutputHelper output)
 
         public int Got { get; private set; }
 
-        public override void Joined() { }
+        public override void OnJoined() { }
 
-        public override void Connected(GossipLink link) { }
+        public override void OnConnected(GossipLink link) { }
 
-        public override void Disconnected(GossipLink link) { }
+        public override void OnDisconnected(GossipLink link) { }
 
         public override void Receive(GossipLink link, SignedMessage message, int hops) => Got++;
 

@@ -18,7 +18,7 @@ public class EventQueueTests
 
         var expected = Enumerable.Range(0, times.Length).OrderBy(i => times[i].Get).ToList();
         var taken = new List<int>();
-        while (queue.TryNext(long.MaxValue / 2, out var item))
+        while (queue.TryDequeue(long.MaxValue / 2, out var item))
         {
             taken.Add(item);
             if (queue.Now != (long)times[item].Get * scale)
@@ -37,7 +37,7 @@ public class EventQueueTests
         queue.Schedule(20_000, "far");
         queue.Schedule(15_000, "mid");
         var seen = new List<(long, string)>();
-        while (queue.TryNext(100_000, out var item))
+        while (queue.TryDequeue(100_000, out var item))
         {
             seen.Add((queue.Now, item));
             if (item == "mid")
@@ -56,12 +56,12 @@ public class EventQueueTests
     {
         var queue = new EventQueue<int>();
         queue.Schedule(50, 1);
-        Assert.False(queue.TryNext(49, out _));
+        Assert.False(queue.TryDequeue(49, out _));
         Assert.Equal(49, queue.Now);
         queue.Schedule(10, 2);
-        Assert.True(queue.TryNext(49, out var late));
+        Assert.True(queue.TryDequeue(49, out var late));
         Assert.Equal(2, late);
-        Assert.True(queue.TryNext(50, out var due));
+        Assert.True(queue.TryDequeue(50, out var due));
         Assert.Equal(1, due);
     }
 }

@@ -15,7 +15,7 @@ public class GossipSimulationTests
     {
         var parameters = new GossipSubParameters { FloodPublish = floodPublish };
         var network = Joined(seed, parameters);
-        Assert.All(network.Honest, n => Assert.InRange(n.Router.MeshOf(GossipSimulation.Topic).Count, parameters.Dlo, parameters.Dhi));
+        Assert.All(network.HonestNodes, n => Assert.InRange(n.Router.MeshOf(GossipSimulation.Topic).Count, parameters.Dlo, parameters.Dhi));
         AssertAllArrived(network, Publish(network, 100));
     }
 
@@ -23,11 +23,11 @@ public class GossipSimulationTests
     public void Mesh_membership_is_symmetric()
     {
         var network = Joined(3);
-        foreach (var a in network.Honest)
+        foreach (var a in network.HonestNodes)
         {
             foreach (var b in a.Router.MeshOf(GossipSimulation.Topic))
             {
-                Assert.Contains(a.Id, network.Honest.Single(n => n.Id == b).Router.MeshOf(GossipSimulation.Topic));
+                Assert.Contains(a.Id, network.HonestNodes.Single(n => n.Id == b).Router.MeshOf(GossipSimulation.Topic));
             }
         }
     }
@@ -38,8 +38,8 @@ public class GossipSimulationTests
         var network = Joined(4, new GossipSubParameters { FloodPublish = false });
         network.Model = network.Model with { Loss = 0.35 };
         var tracks = Publish(network, 100);
-        Assert.InRange(tracks.Sum(t => network.Honest.Count(n => t.LatencyTo(n.Number) is not null)), 0.999 * 100 * Peers, 100 * Peers);
-        Assert.All(network.Honest, n => Assert.Equal(0, n.Router.Rejected));
+        Assert.InRange(tracks.Sum(t => network.HonestNodes.Count(n => t.GetLatency(n.Number) is not null)), 0.999 * 100 * Peers, 100 * Peers);
+        Assert.All(network.HonestNodes, n => Assert.Equal(0, n.Router.Rejected));
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public class GossipSimulationTests
 
         network.Run(3000);
         AssertAllArrived(network, Publish(network, 20));
-        Assert.Equal(Peers - (Peers / 3), network.Honest.Count());
+        Assert.Equal(Peers - (Peers / 3), network.HonestNodes.Count());
     }
 
     [Fact]
@@ -64,9 +64,9 @@ public class GossipSimulationTests
         network.Publish((RouterNode)network.Nodes[0], [1]);
         network.Leave(away);
         network.Run(30_000);
-        Assert.All(network.Honest, n => Assert.DoesNotContain(away.Id, n.Links.Keys));
+        Assert.All(network.HonestNodes, n => Assert.DoesNotContain(away.Id, n.Links.Keys));
 
-        var back = network.Join(new RouterNode(network, away.Number), wantsDialled: 5);
+        var back = network.Join(new RouterNode(network, away.Number), targetOutboundCount: 5);
         network.Run(5000);
         Assert.Equal(0, back.Router.Delivered);
         Assert.True(back.Links.Count >= 5);
@@ -81,7 +81,7 @@ public class GossipSimulationTests
         network.Partition(static n => n.Number % 2);
         network.Run(40_000);
         var during = Publish(network, 10, from: 0);
-        Assert.All(during, t => Assert.All(network.Honest, n => Assert.Equal(n.Number % 2 == 0, t.LatencyTo(n.Number) is not null)));
+        Assert.All(during, t => Assert.All(network.HonestNodes, n => Assert.Equal(n.Number % 2 == 0, t.GetLatency(n.Number) is not null)));
 
         network.Heal();
         network.Run(15_000);
@@ -121,8 +121,8 @@ public class GossipSimulationTests
         network.Run(1000);
         for (var i = 0; i < chain.Count; i++)
         {
-            Assert.Equal(i, track.HopsTo(i));
-            Assert.Equal(40 * i, track.LatencyTo(i));
+            Assert.Equal(i, track.GetHops(i));
+            Assert.Equal(40 * i, track.GetLatency(i));
         }
     }
 
@@ -177,7 +177,7 @@ public class GossipSimulationTests
 
     private static List<MessageTrack> Publish(GossipSimulation network, int messages, int? from = null)
     {
-        var authors = network.Honest.ToList();
+        var authors = network.HonestNodes.ToList();
         var tracks = new List<MessageTrack>();
         for (var i = 0; i < messages; i++)
         {
@@ -190,5 +190,5 @@ public class GossipSimulationTests
     }
 
     private static void AssertAllArrived(GossipSimulation network, List<MessageTrack> tracks) =>
-        Assert.All(tracks, t => Assert.All(network.Honest, n => Assert.NotNull(t.LatencyTo(n.Number))));
+        Assert.All(tracks, t => Assert.All(network.HonestNodes, n => Assert.NotNull(t.GetLatency(n.Number))));
 }

@@ -20,7 +20,7 @@ public class GossipSoakTests(ITestOutputHelper output)
             Dials = 5,
             Interval = TimeSpan.FromSeconds(10),
             Churn = new ChurnModel(0.1),
-            LookAt = [1.5],
+            SampleHours = [1.5],
         }.Run();
         output.WriteLine(string.Join('\n', samples.Select(static s => s.ToRow()).Prepend(SoakSample.Heading)));
         Assert.All(samples, sample =>

@@ -13,8 +13,8 @@ public class NetworkModelTests
         {
             for (var b = a + 1; b < 200; b++)
             {
-                var latency = model.LatencyBetween(a, b, seed: 7);
-                Assert.Equal(latency, model.LatencyBetween(b, a, seed: 7));
+                var latency = model.GetMedianLatency(a, b, seed: 7);
+                Assert.Equal(latency, model.GetMedianLatency(b, a, seed: 7));
                 latencies.Add(latency);
             }
         }
@@ -23,7 +23,7 @@ public class NetworkModelTests
         Assert.InRange(latencies[latencies.Count / 2], 48, 52);
         Assert.InRange(latencies[(int)(latencies.Count * 0.99)], 150, 170);
         Assert.InRange(latencies[(int)(latencies.Count * 0.01)], 14, 17);
-        Assert.NotEqual(model.LatencyBetween(1, 2, seed: 7), model.LatencyBetween(1, 2, seed: 8));
+        Assert.NotEqual(model.GetMedianLatency(1, 2, seed: 7), model.GetMedianLatency(1, 2, seed: 8));
     }
 
     [Fact]
@@ -31,10 +31,10 @@ public class NetworkModelTests
     {
         var model = new NetworkModel { Loss = 0.05 };
         var random = new Random(1);
-        var delays = Enumerable.Range(0, 10_001).Select(_ => model.Delay(80, random)).Order().ToList();
+        var delays = Enumerable.Range(0, 10_001).Select(_ => model.SampleDelay(80, random)).Order().ToList();
         Assert.InRange(delays[5000], 79, 81);
         Assert.InRange(delays[100], 60, 68);
-        Assert.InRange(Enumerable.Range(0, 100_000).Count(_ => model.Loses(random)), 4_700, 5_300);
+        Assert.InRange(Enumerable.Range(0, 100_000).Count(_ => model.ShouldDrop(random)), 4_700, 5_300);
     }
 
     [Fact]
@@ -45,10 +45,10 @@ public class NetworkModelTests
         long elapsed = 0;
         for (var i = 0; i < 10_000; i++)
         {
-            elapsed += churn.NextLeave(1000, random);
+            elapsed += churn.SampleNextDeparture(1000, random);
         }
 
         Assert.InRange(elapsed / 60_000.0, 95, 105);
-        Assert.InRange(Enumerable.Range(0, 10_000).Average(_ => churn.Absence(random)), 57_000, 63_000);
+        Assert.InRange(Enumerable.Range(0, 10_000).Average(_ => churn.SampleAbsence(random)), 57_000, 63_000);
     }
 }

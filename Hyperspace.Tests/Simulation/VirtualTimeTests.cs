@@ -25,7 +25,7 @@ public class VirtualTimeTests
         time.Run((long)TimeSpan.FromHours(5).TotalMilliseconds);
         Assert.Equal(4, ticks);
         await timer.DisposeAsync();
-        Assert.Equal(0, time.Waiting);
+        Assert.Equal(0, time.PendingEvents);
     }
 
     [Fact]
@@ -33,8 +33,8 @@ public class VirtualTimeTests
     {
         var time = new VirtualTime();
         var done = false;
-        time.After(700, () => done = true);
-        time.After(900, () => Assert.Fail("The run continued after the condition was met."));
+        time.Schedule(700, () => done = true);
+        time.Schedule(900, () => Assert.Fail("The run continued after the condition was met."));
         Assert.True(time.RunUntil(800, () => done));
         Assert.Equal(700, time.Now);
         Assert.False(time.RunUntil(800, () => !done));

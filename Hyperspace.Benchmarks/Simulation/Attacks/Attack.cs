@@ -11,7 +11,7 @@ namespace Hyperspace.Benchmarks.Simulation.Attacks;
 internal abstract class Attack
 {
     /// <summary>The first byte of a payload that validators accept.</summary>
-    public const byte FitPayload = 0;
+    public const byte ValidPayloadPrefix = 0;
 
     /// <summary>The attack's name on the command line.</summary>
     public abstract string Name { get; }
@@ -20,16 +20,16 @@ internal abstract class Attack
     public abstract string Description { get; }
 
     /// <summary>The number of attackers per honest peer.</summary>
-    public virtual double PerHonest => 1;
+    public virtual double AttackersPerHonestPeer => 1;
 
     /// <summary>Whether honest peers discover and dial attackers as readily as they dial each other.</summary>
-    public virtual bool Found => true;
+    public virtual bool IsDiscoverable => true;
 
     /// <summary>The milliseconds between honest peers joining, or 0 if they all join at the same time.</summary>
     public virtual int JoinInterval => 0;
 
     /// <summary>The virtual time at which measurement starts. Messages published earlier are ignored.</summary>
-    public long CountsFrom { get; protected set; }
+    public long MeasurementStart { get; protected set; }
 
     /// <summary>The peer that the attack targets, or null if it has no single target.</summary>
     public RouterNode? Victim { get; protected set; }
@@ -44,10 +44,10 @@ internal abstract class Attack
     public virtual void Prepare(GossipSimulation simulation, GossipScenario scenario)
     {
         // // Attackers get the lowest node numbers, so their share is known from the start.
-        var count = Math.Max(1, (int)(PerHonest * scenario.Peers));
+        var count = Math.Max(1, (int)(AttackersPerHonestPeer * scenario.Peers));
         for (var i = 0; i < count; i++)
         {
-            Attackers.Add(simulation.Join(Attacker(simulation, simulation.Nodes.Count, scenario)));
+            Attackers.Add(simulation.Join(CreateAttacker(simulation, simulation.Nodes.Count, scenario)));
         }
     }
 
@@ -56,17 +56,17 @@ internal abstract class Attack
     {
         foreach (var attacker in Attackers)
         {
-            attacker.WantsDialled = Math.Min(20, honest.Count);
+            attacker.TargetOutboundCount = Math.Min(20, honest.Count);
         }
 
         simulation.ConnectAtRandom(Attackers, honest);
     }
 
     /// <summary>Called just before the first message is published.</summary>
-    public virtual void WarmedUp(GossipSimulation simulation) { }
+    public virtual void OnWarmedUp(GossipSimulation simulation) { }
 
     /// <summary>Returns the publisher of the next message, or null to use a random peer.</summary>
-    public virtual RouterNode? Publisher(Random random) => null;
+    public virtual RouterNode? ChoosePublisher(Random random) => null;
 
-    protected abstract GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario);
+    protected abstract GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario);
 }

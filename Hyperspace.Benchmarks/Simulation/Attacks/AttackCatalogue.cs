@@ -18,10 +18,10 @@ internal static class AttackCatalogue
         static () => new IDontWantSpamAttack(),
         static () => new InvalidMessagesAttack(),
         static () => new BrokenPromisesAttack(),
-    }.ToDictionary(static make => make().Name);
+    }.ToDictionary(static create => create().Name);
 
     public static IReadOnlyCollection<string> Names => Attacks.Keys;
 
     /// <summary>Creates the attack with the given name, or returns null if the name is unknown.</summary>
-    public static Attack? Find(string name) => Attacks.TryGetValue(name, out var make) ? make() : null;
+    public static Attack? Find(string name) => Attacks.TryGetValue(name, out var create) ? create() : null;
 }

@@ -8,9 +8,9 @@ namespace Hyperspace.Benchmarks.Simulation.Attacks;
 internal abstract class SilentAttack : Attack
 {
     /// <summary>Returns whether the attackers drop the given message.</summary>
-    protected virtual bool Swallows(SignedMessage message) => true;
+    protected virtual bool ShouldDrop(SignedMessage message) => true;
 
-    protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario) => new SilentNode(simulation, number, Swallows);
+    protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario) => new SilentNode(simulation, number, ShouldDrop);
 }
 
 internal sealed class SybilAttack : SilentAttack
@@ -19,15 +19,15 @@ internal sealed class SybilAttack : SilentAttack
 
     public override string Description => "Two Sybil identities per honest peer spread throughout the network, join the meshes and forward nothing.";
 
-    public override double PerHonest => 2;
+    public override double AttackersPerHonestPeer => 2;
 }
 
 /// <summary>An attack in which all attackers connect to a single victim.</summary>
 internal abstract class EclipseAttack : SilentAttack
 {
-    public override double PerHonest => 0.5;
+    public override double AttackersPerHonestPeer => 0.5;
 
-    public override bool Found => false;
+    public override bool IsDiscoverable => false;
 
     public override void Connect(GossipSimulation simulation, IReadOnlyList<GossipNode> honest)
     {
@@ -52,7 +52,7 @@ internal sealed class EclipsePublisherAttack : EclipseAttack
 
     public override string Description => "One attacker per two honest peers grafts the only publisher, to keep its messages from reaching any other peer.";
 
-    public override RouterNode? Publisher(Random random) => Victim;
+    public override RouterNode? ChoosePublisher(Random random) => Victim;
 }
 
 internal sealed class CensorAttack : SilentAttack
@@ -61,7 +61,7 @@ internal sealed class CensorAttack : SilentAttack
 
     public override string Description => "One attacker per honest peer forwards everything except the victim's messages. The victim publishes half of all messages.";
 
-    protected override bool Swallows(SignedMessage message) => message.From.SequenceEqual(Victim!.Id.Bytes.Span);
+    protected override bool ShouldDrop(SignedMessage message) => message.From.SequenceEqual(Victim!.Id.Bytes.Span);
 
     public override void Connect(GossipSimulation simulation, IReadOnlyList<GossipNode> honest)
     {
@@ -69,7 +69,7 @@ internal sealed class CensorAttack : SilentAttack
         base.Connect(simulation, honest);
     }
 
-    public override RouterNode? Publisher(Random random) => random.Next(2) == 0 ? Victim : null;
+    public override RouterNode? ChoosePublisher(Random random) => random.Next(2) == 0 ? Victim : null;
 }
 
 internal sealed class CovertFlashAttack : SilentAttack
@@ -87,15 +87,15 @@ internal sealed class CovertFlashAttack : SilentAttack
         base.Prepare(simulation, scenario);
     }
 
-    public override void WarmedUp(GossipSimulation simulation)
+    public override void OnWarmedUp(GossipSimulation simulation)
     {
         var wait = (long)(_scenario!.Messages / 2 * _scenario.Interval.TotalMilliseconds);
-        CountsFrom = simulation.Now + wait;
-        simulation.After(wait, () => Attackers.ForEach(static a => ((SilentNode)a).Active = true));
+        MeasurementStart = simulation.Now + wait;
+        simulation.Schedule(wait, () => Attackers.ForEach(static a => ((SilentNode)a).IsActive = true));
     }
 
-    protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario) =>
-        new SilentNode(simulation, number, Swallows) { Active = false };
+    protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario) =>
+        new SilentNode(simulation, number, ShouldDrop) { IsActive = false };
 }
 
 internal sealed class ColdBootAttack : SilentAttack
@@ -105,7 +105,7 @@ internal sealed class ColdBootAttack : SilentAttack
     public override string Description =>
         "Two attackers per honest peer join first and connect to each other. Honest peers then join one at a time and discover mostly attackers.";
 
-    public override double PerHonest => 2;
+    public override double AttackersPerHonestPeer => 2;
 
     public override int JoinInterval => 100;
 
@@ -120,19 +120,19 @@ internal sealed class ColdBootAttack : SilentAttack
     {
         foreach (var attacker in Attackers)
         {
-            attacker.WantsDialled = 40;
+            attacker.TargetOutboundCount = 40;
         }
     }
 }
 
 internal sealed class ColocationAttack : SilentAttack
 {
-    private static readonly IPAddress OneHost = IPAddress.Parse("192.0.2.66");
+    private static readonly IPAddress SharedAddress = IPAddress.Parse("192.0.2.66");
 
     public override string Name => "colocation";
 
     public override string Description => "One identity per honest peer joins the meshes and forwards nothing. All identities share one IP address.";
 
-    protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario) =>
-        new SilentNode(simulation, number, Swallows, OneHost);
+    protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario) =>
+        new SilentNode(simulation, number, ShouldDrop, SharedAddress);
 }

@@ -8,25 +8,25 @@ namespace Hyperspace.Benchmarks.Simulation.Attacks;
 /// An attacker that joins meshes like a normal router but drops the messages it should forward. It also sends no IHAVE announcements, because broken promises
 /// would expose it.
 /// </summary>
-internal sealed class SilentNode(GossipSimulation network, int number, Func<SignedMessage, bool> swallows, IPAddress? address = null)
+internal sealed class SilentNode(GossipSimulation network, int number, Func<SignedMessage, bool> shouldDrop, IPAddress? address = null)
     : RouterNode(network, number, address)
 {
     /// <inheritdoc/>
-    public override bool Honest => false;
+    public override bool IsHonest => false;
 
     /// <summary>Whether the attack is active. While this is false, the node behaves honestly.</summary>
-    public bool Active { get; set; } = true;
+    public bool IsActive { get; set; } = true;
 
-    protected override bool Passes(ref GossipEffect effect)
+    protected override bool ShouldSend(ref GossipEffect effect)
     {
-        if (!Active)
+        if (!IsActive)
         {
             return true;
         }
 
         if (effect.Message is { } message)
         {
-            return !swallows(message);
+            return !shouldDrop(message);
         }
 
         if (effect.Control is { IHave: not null } control)

@@ -8,9 +8,9 @@ namespace Hyperspace.Benchmarks.Simulation.Attacks;
 /// <summary>An attack in which the attackers flood their neighbors. There is one attacker per 20 honest peers.</summary>
 internal abstract class SpamAttack : Attack
 {
-    public override double PerHonest => 0.05;
+    public override double AttackersPerHonestPeer => 0.05;
 
-    protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario) => new SpamNode(simulation, number, Spam);
+    protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario) => new SpamNode(simulation, number, Spam);
 
     /// <summary>Sends one heartbeat's spam to the given neighbors.</summary>
     protected abstract void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to);
@@ -26,7 +26,7 @@ internal sealed class IHaveSpamAttack : SpamAttack
     {
         for (var i = 0; i < 12; i++)
         {
-            attacker.Send(to, new GossipRpc { IHave = [new IHave(GossipSimulation.Topic, attacker.InventedIds(10))] });
+            attacker.Send(to, new GossipRpc { IHave = [new IHave(GossipSimulation.Topic, attacker.CreateFakeIds(10))] });
         }
     }
 }
@@ -40,7 +40,7 @@ internal sealed class IWantSpamAttack : SpamAttack
 
     protected override void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to)
     {
-        List<ReadOnlyMemory<byte>> wanted = [.. attacker.Received.Select(static m => m.Id), .. attacker.InventedIds(10)];
+        List<ReadOnlyMemory<byte>> wanted = [.. attacker.Received.Select(static m => m.Id), .. attacker.CreateFakeIds(10)];
         for (var i = 0; i < 4; i++)
         {
             attacker.Send(to, new GossipRpc { IWant = wanted });
@@ -69,36 +69,36 @@ internal sealed class IDontWantSpamAttack : SpamAttack
 
     protected override void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to)
     {
-        attacker.Send(to, new GossipRpc { IDontWant = [.. attacker.Received.Select(static m => m.Id), .. attacker.InventedIds(600)] });
+        attacker.Send(to, new GossipRpc { IDontWant = [.. attacker.Received.Select(static m => m.Id), .. attacker.CreateFakeIds(600)] });
     }
 }
 
 internal sealed class InvalidMessagesAttack : Attack
 {
-    private const byte Unfit = 0xFF;
+    private const byte InvalidPayloadPrefix = 0xFF;
 
     public override string Name => "invalid-messages";
 
     public override string Description =>
         "Attackers send two messages per heartbeat to every neighbor: one with an invalid signature and one that the topic validator rejects.";
 
-    public override double PerHonest => 0.05;
+    public override double AttackersPerHonestPeer => 0.05;
 
-    public override Func<SignedMessage, Validation>? Validator => static message => message.Data.Span is [Unfit, ..] ? Validation.Reject : Validation.Accept;
+    public override Func<SignedMessage, Validation>? Validator => static message => message.Data.Span is [InvalidPayloadPrefix, ..] ? Validation.Reject : Validation.Accept;
 
-    protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario)
+    protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario)
     {
         // // Sign the messages in advance, because the attacker's own cost is not measured.
-        var unfit = Enumerable.Range(0, 50).Select(_ => simulation.Sign(number, [Unfit, 1, 2, 3])).ToList();
-        var forged = unfit.ConvertAll(m => Tampered(m, scenario.Parameters));
+        var invalid = Enumerable.Range(0, 50).Select(_ => simulation.Sign(number, [InvalidPayloadPrefix, 1, 2, 3])).ToList();
+        var forged = invalid.ConvertAll(m => Tamper(m, scenario.Parameters));
         return new SpamNode(simulation, number, (attacker, to) =>
         {
-            attacker.Send(to, unfit[attacker.Random.Next(unfit.Count)]);
+            attacker.Send(to, invalid[attacker.Random.Next(invalid.Count)]);
             attacker.Send(to, forged[attacker.Random.Next(forged.Count)]);
         });
     }
 
-    private static SignedMessage Tampered(SignedMessage message, GossipSubParameters parameters)
+    private static SignedMessage Tamper(SignedMessage message, GossipSubParameters parameters)
     {
         var bytes = message.Encoded.ToArray();
         bytes[bytes.AsSpan().IndexOf(message.Data.Span) + 1] ^= 1;
@@ -115,9 +115,9 @@ internal sealed class BrokenPromisesAttack : SpamAttack
         "Attackers immediately announce every received message, and some nonexistent ones, to all neighbors. "
             + "They neither forward messages nor respond to requests.";
 
-    public override double PerHonest => 0.25;
+    public override double AttackersPerHonestPeer => 0.25;
 
-    protected override GossipNode Attacker(GossipSimulation simulation, int number, GossipScenario scenario) =>
+    protected override GossipNode CreateAttacker(GossipSimulation simulation, int number, GossipScenario scenario) =>
         new SpamNode(simulation, number, Spam)
         {
             OnMessage = static (attacker, message) =>
@@ -129,7 +129,7 @@ internal sealed class BrokenPromisesAttack : SpamAttack
 
     protected override void Spam(SpamNode attacker, IReadOnlyCollection<PeerId> to)
     {
-        List<ReadOnlyMemory<byte>> promised = [.. attacker.Received.Select(static m => m.Id), .. attacker.InventedIds(3)];
+        List<ReadOnlyMemory<byte>> promised = [.. attacker.Received.Select(static m => m.Id), .. attacker.CreateFakeIds(3)];
         attacker.Send(to, new GossipRpc { IHave = [new IHave(GossipSimulation.Topic, promised)] });
     }
 }

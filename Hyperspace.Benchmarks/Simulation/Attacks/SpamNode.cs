@@ -7,11 +7,11 @@ namespace Hyperspace.Benchmarks.Simulation.Attacks;
 /// <summary>An attacker that behaves like a normal router and also sends spam to every neighbor on each heartbeat.</summary>
 internal sealed class SpamNode(GossipSimulation network, int number, Action<SpamNode, IReadOnlyCollection<PeerId>> spam) : RouterNode(network, number)
 {
-    private const int Remembered = 20;
+    private const int MaxRecentMessages = 20;
     private readonly Queue<SignedMessage> _received = new();
 
     /// <inheritdoc/>
-    public override bool Honest => false;
+    public override bool IsHonest => false;
 
     /// <summary>The most recently received messages.</summary>
     public IReadOnlyCollection<SignedMessage> Received => _received;
@@ -26,7 +26,7 @@ internal sealed class SpamNode(GossipSimulation network, int number, Action<Spam
     public override void Heartbeat()
     {
         base.Heartbeat();
-        spam(this, [.. Links.Values.Select(l => l.Other(this)).Where(static n => n.Honest).Select(static n => n.Id)]);
+        spam(this, [.. Links.Values.Select(l => l.GetOtherEnd(this)).Where(static n => n.IsHonest).Select(static n => n.Id)]);
     }
 
     public override void Receive(GossipLink link, SignedMessage message, int hops)
@@ -34,7 +34,7 @@ internal sealed class SpamNode(GossipSimulation network, int number, Action<Spam
         if (!_received.Contains(message))
         {
             _received.Enqueue(message);
-            if (_received.Count > Remembered)
+            if (_received.Count > MaxRecentMessages)
             {
                 _received.Dequeue();
             }
@@ -59,7 +59,7 @@ internal sealed class SpamNode(GossipSimulation network, int number, Action<Spam
     }
 
     /// <summary>Creates random IDs for messages that were never published.</summary>
-    public List<ReadOnlyMemory<byte>> InventedIds(int count)
+    public List<ReadOnlyMemory<byte>> CreateFakeIds(int count)
     {
         var ids = new List<ReadOnlyMemory<byte>>(count);
         for (var i = 0; i < count; i++)

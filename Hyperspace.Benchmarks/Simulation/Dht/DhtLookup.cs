@@ -31,21 +31,21 @@ internal sealed class DhtLookup
     }
 
     /// <summary>A callback that is invoked for every effect of the query.</summary>
-    public Action<QueryEffect>? Watch { get; init; }
+    public Action<QueryEffect>? OnEffect { get; init; }
 
     /// <summary>A callback that is invoked once when the lookup completes.</summary>
-    public Action<DhtLookup>? Done { get; init; }
+    public Action<DhtLookup>? OnCompleted { get; init; }
 
     /// <summary>Whether the lookup searches for a value and ends when a quorum of peers has returned one.</summary>
-    public bool SeeksValue { get; init; }
+    public bool IsValueLookup { get; init; }
 
-    public bool Ended { get; private set; }
+    public bool IsCompleted { get; private set; }
 
     /// <summary>The duration of the lookup, in virtual milliseconds.</summary>
     public long Milliseconds { get; private set; }
 
     /// <summary>The virtual milliseconds until the first value arrived, or null if no value arrived.</summary>
-    public long? FirstValue { get; private set; }
+    public long? FirstValueMs { get; private set; }
 
     public IReadOnlyList<PeerId> Closest => _query.Closest;
 
@@ -56,60 +56,60 @@ internal sealed class DhtLookup
     /// <summary>Starts the lookup.</summary>
     public void Start()
     {
-        _network.Time.After((long)_network.Options.QueryTimeout.TotalMilliseconds, Tick);
-        Perform(_query.Start(_from.Server.Table.Closest(DhtKey.Of(_key.Span), _network.Options.K), _network.Time.GetUtcNow()));
+        _network.Time.Schedule((long)_network.Options.QueryTimeout.TotalMilliseconds, Tick);
+        Execute(_query.Start(_from.Server.Table.Closest(DhtKey.Of(_key.Span), _network.Options.K), _network.Time.GetUtcNow()));
     }
 
-    private void Perform(IReadOnlyList<QueryEffect> effects)
+    private void Execute(IReadOnlyList<QueryEffect> effects)
     {
         foreach (var effect in effects)
         {
-            Watch?.Invoke(effect);
+            OnEffect?.Invoke(effect);
             switch (effect)
             {
                 case QueryEffect.Ask(var peer):
-                    Ask(peer);
+                    SendRequest(peer);
                     break;
                 case QueryEffect.GiveUp(var peer) when !_query.IsFinished:
                     // // An offline peer cannot be dialed, so it is removed. A lost packet only counts as a failure, and several failures are needed for
                     // removal.
-                    _from.Server.Table = _network.Find(peer) is { Up: true } ? _from.Server.Table.Failed(peer) : _from.Server.Table.Removed(peer);
+                    _from.Server.Table = _network.Find(peer) is { IsOnline: true } ? _from.Server.Table.Failed(peer) : _from.Server.Table.Removed(peer);
                     break;
                 case QueryEffect.Finished:
-                    Ended = true;
+                    IsCompleted = true;
                     Milliseconds = _network.Time.Now - _startedAt;
-                    Done?.Invoke(this);
+                    OnCompleted?.Invoke(this);
                     return;
             }
         }
     }
 
-    private void Ask(PeerId peer)
+    private void SendRequest(PeerId peer)
     {
         var target = DhtKey.Of(_key.Span);
-        _network.Time.After((long)_network.Options.RpcTimeout.TotalMilliseconds, Tick);
+        _network.Time.Schedule((long)_network.Options.RpcTimeout.TotalMilliseconds, Tick);
         _network.Send(
             _from,
             peer,
             remote =>
                 (
-                    Closer: remote.Lie?.Invoke(target) ?? [.. remote.Server.Closer(target, _from.Id).Take(_network.Options.K)],
-                    HasValue: SeeksValue && remote.Lie is null && remote.Server.Held(_key.Span, _network.Time.GetUtcNow()) is not null
+                    Closer: remote.FakeResponder?.Invoke(target) ?? [.. remote.Server.Closer(target, _from.Id).Take(_network.Options.K)],
+                    HasValue: IsValueLookup && remote.FakeResponder is null && remote.Server.Held(_key.Span, _network.Time.GetUtcNow()) is not null
                 ),
             reply =>
             {
-                _network.Meet(_from, _network.Find(peer)!);
-                if (Ended)
+                _network.MarkSeen(_from, _network.Find(peer)!);
+                if (IsCompleted)
                 {
                     return;
                 }
 
                 if (reply.HasValue)
                 {
-                    FirstValue ??= _network.Time.Now - _startedAt;
+                    FirstValueMs ??= _network.Time.Now - _startedAt;
                     if (_values++ == 0)
                     {
-                        _network.Time.After((long)_network.Options.Timeout.TotalMilliseconds, () => Handle(new QueryEvent.Stop()));
+                        _network.Time.Schedule((long)_network.Options.Timeout.TotalMilliseconds, () => Handle(new QueryEvent.Stop()));
                     }
                 }
 
@@ -124,11 +124,11 @@ internal sealed class DhtLookup
 
     private void Tick()
     {
-        if (!Ended)
+        if (!IsCompleted)
         {
             Handle(new QueryEvent.Tick());
         }
     }
 
-    private void Handle(QueryEvent e) => Perform(_query.Handle(e, _network.Time.GetUtcNow()));
+    private void Handle(QueryEvent e) => Execute(_query.Handle(e, _network.Time.GetUtcNow()));
 }

@@ -17,10 +17,10 @@ internal sealed class DhtNode(int number, PeerId id, KademliaServer server, Addr
     /// <summary>The peer's address block, which routing tables use to enforce diversity.</summary>
     public AddressBlock? Group { get; } = group;
 
-    public bool Up { get; set; } = true;
+    public bool IsOnline { get; set; } = true;
 
     /// <summary>A function that returns false lookup results, or null if the peer is honest.</summary>
-    public Func<DhtKey, IReadOnlyList<PeerId>>? Lie { get; set; }
+    public Func<DhtKey, IReadOnlyList<PeerId>>? FakeResponder { get; set; }
 }
 
 /// <summary>
@@ -53,13 +53,13 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
     /// <summary>Returns the node with the given ID, or null if no such node exists.</summary>
     public DhtNode? Find(PeerId peer) => _byId.GetValueOrDefault(peer);
 
-    /// <summary>Returns a random honest, online peer other than <paramref name="but"/>.</summary>
-    public DhtNode Any(DhtNode? but = null)
+    /// <summary>Returns a random honest, online peer other than <paramref name="except"/>.</summary>
+    public DhtNode PickRandomNode(DhtNode? except = null)
     {
         while (true)
         {
             var node = _nodes[_random.Next(_nodes.Count)];
-            if (node.Up && node != but && node.Lie is null)
+            if (node.IsOnline && node != except && node.FakeResponder is null)
             {
                 return node;
             }
@@ -72,44 +72,44 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
         for (var i = 0; i < count; i++)
         {
             var number = _nodes.Count;
-            var id = SimulatedPeers.Id(number);
+            var id = SimulatedPeers.GetId(number);
 
             // // Each peer has its own /16.
             var group = AddressBlock.Of(new IPAddress([(byte)(20 + (number >> 8)), (byte)number, 1, 1]));
-            var node = new DhtNode(number, id, NewServer(id), group);
-            var known = number == 0 ? null : Any();
+            var node = new DhtNode(number, id, CreateServer(id), group);
+            var known = number == 0 ? null : PickRandomNode();
             _nodes.Add(node);
             _byId.Add(id, node);
-            Enter(node, known);
+            Bootstrap(node, known);
         }
     }
 
     /// <summary>Brings an offline peer back online with empty state and one bootstrap peer.</summary>
-    public void Return(DhtNode node)
+    public void Rejoin(DhtNode node)
     {
-        node.Server = NewServer(node.Id);
-        node.Up = true;
-        var lookup = Enter(node, Any(node), wait: false);
+        node.Server = CreateServer(node.Id);
+        node.IsOnline = true;
+        var lookup = Bootstrap(node, PickRandomNode(node), wait: false);
         lookup?.Start();
     }
 
     /// <summary>Makes every online peer look up its own ID, as real peers do every few minutes.</summary>
     public void Refresh()
     {
-        foreach (var node in _nodes.Where(n => n.Up))
+        foreach (var node in _nodes.Where(n => n.IsOnline))
         {
-            Run(LookupOf(node, node.Id.Bytes));
+            Run(CreateLookup(node, node.Id.Bytes));
         }
     }
 
     /// <summary>Creates a lookup of a key from the given peer, without starting it.</summary>
-    public DhtLookup LookupOf(DhtNode from, ReadOnlyMemory<byte> key) => new(this, from, key);
+    public DhtLookup CreateLookup(DhtNode from, ReadOnlyMemory<byte> key) => new(this, from, key);
 
     /// <summary>Starts a lookup and advances virtual time until it completes.</summary>
     public DhtLookup Run(DhtLookup lookup)
     {
         lookup.Start();
-        if (!Time.RunUntil(long.MaxValue / 4, () => lookup.Ended))
+        if (!Time.RunUntil(long.MaxValue / 4, () => lookup.IsCompleted))
         {
             throw new InvalidOperationException("A lookup did not complete.");
         }
@@ -118,41 +118,41 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
     }
 
     /// <summary>Returns the online peers that are closest to a key, regardless of any routing table.</summary>
-    public List<PeerId> Truth(DhtNode from, ReadOnlyMemory<byte> key)
+    public List<PeerId> GetTrueClosest(DhtNode from, ReadOnlyMemory<byte> key)
     {
         var target = DhtKey.Of(key.Span);
-        return [.. _nodes.Where(n => n.Up && n != from).OrderBy(n => DhtKey.Of(n.Id).DistanceTo(target)).Take(Options.K).Select(n => n.Id)];
+        return [.. _nodes.Where(n => n.IsOnline && n != from).OrderBy(n => DhtKey.Of(n.Id).DistanceTo(target)).Take(Options.K).Select(n => n.Id)];
     }
 
     /// <summary>
-    /// Sends a request from one peer to another. <paramref name="serve"/> runs on the receiver, and <paramref name="answered"/> then runs on the sender. No
+    /// Sends a request from one peer to another. <paramref name="serve"/> runs on the receiver, and <paramref name="onResponse"/> then runs on the sender. No
     /// response arrives if a packet is lost or the peer is offline.
     /// </summary>
-    public void Send<T>(DhtNode from, PeerId to, Func<DhtNode, T> serve, Action<T> answered)
+    public void Send<T>(DhtNode from, PeerId to, Func<DhtNode, T> serve, Action<T> onResponse)
     {
         Requests++;
-        if (Find(to) is not { } remote || _model.Loses(_random))
+        if (Find(to) is not { } remote || _model.ShouldDrop(_random))
         {
             return;
         }
 
-        var median = _model.LatencyBetween(from.Number, remote.Number, seed);
-        Time.After(_model.Delay(median, _random), () =>
+        var median = _model.GetMedianLatency(from.Number, remote.Number, seed);
+        Time.Schedule(_model.SampleDelay(median, _random), () =>
         {
-            if (!remote.Up)
+            if (!remote.IsOnline)
             {
                 return;
             }
 
-            Meet(remote, from);
+            MarkSeen(remote, from);
             var reply = serve(remote);
-            if (!_model.Loses(_random))
+            if (!_model.ShouldDrop(_random))
             {
-                Time.After(_model.Delay(median, _random), () =>
+                Time.Schedule(_model.SampleDelay(median, _random), () =>
                 {
-                    if (from.Up)
+                    if (from.IsOnline)
                     {
-                        answered(reply);
+                        onResponse(reply);
                     }
                 });
             }
@@ -163,43 +163,43 @@ internal sealed class DhtNetwork(int seed, NetworkModel? model = null, KademliaO
     /// Records in a peer's routing table that another peer is alive. If the bucket is full and its oldest peer has not been seen recently, pings that oldest
     /// peer.
     /// </summary>
-    public void Meet(DhtNode node, DhtNode other)
+    public void MarkSeen(DhtNode node, DhtNode other)
     {
         var now = Time.GetUtcNow();
-        (node.Server.Table, _, var doubted) = node.Server.Table.Seen(other.Id, other.Group, now);
-        if (doubted is not null && now - doubted.LastSeen >= Options.QuestionableAfter)
+        (node.Server.Table, _, var questionable) = node.Server.Table.Seen(other.Id, other.Group, now);
+        if (questionable is not null && now - questionable.LastSeen >= Options.QuestionableAfter)
         {
-            var answered = false;
+            var hasResponded = false;
             Send(
                 node,
-                doubted.Peer,
+                questionable.Peer,
                 static _ => true,
                 _ =>
                 {
-                    answered = true;
-                    Meet(node, Find(doubted.Peer)!);
+                    hasResponded = true;
+                    MarkSeen(node, Find(questionable.Peer)!);
                 }
             );
-            Time.After((long)Options.RpcTimeout.TotalMilliseconds, () =>
-                node.Server.Table = answered ? node.Server.Table : node.Server.Table.Removed(doubted.Peer)
+            Time.Schedule((long)Options.RpcTimeout.TotalMilliseconds, () =>
+                node.Server.Table = hasResponded ? node.Server.Table : node.Server.Table.Removed(questionable.Peer)
             );
         }
     }
 
-    private DhtLookup? Enter(DhtNode node, DhtNode? known, bool wait = true)
+    private DhtLookup? Bootstrap(DhtNode node, DhtNode? known, bool wait = true)
     {
         if (known is null)
         {
             return null;
         }
 
-        Meet(node, known);
-        var lookup = LookupOf(node, node.Id.Bytes);
+        MarkSeen(node, known);
+        var lookup = CreateLookup(node, node.Id.Bytes);
         return wait ? Run(lookup) : lookup;
     }
 
     // // Addresses are only needed for dialing, which is not simulated.
-    private KademliaServer NewServer(PeerId id) => new(id, Options, static _ => []);
+    private KademliaServer CreateServer(PeerId id) => new(id, Options, static _ => []);
 
     private sealed class AnyValue : IRecordValidator
     {

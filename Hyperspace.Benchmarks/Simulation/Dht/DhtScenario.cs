@@ -40,7 +40,7 @@ internal sealed record DhtScenario
         var random = new Random(Seed);
         if (Churn is { } churn)
         {
-            Leave(network, churn, random);
+            ScheduleDeparture(network, churn, random);
             network.Time.Run(60_000);
         }
 
@@ -50,16 +50,16 @@ internal sealed record DhtScenario
         {
             byte[] key = [.. "/sim/"u8, .. Encoding.ASCII.GetBytes($"{Seed}/{i}")];
             running++;
-            Put(network, key, holders =>
+            Put(network, key, replicas =>
             {
                 puts++;
-                stored += holders;
+                stored += replicas;
 
                 // // Another peer looks up the record after it has been stored.
-                network.Time.After(IntervalMs, () => new DhtLookup(network, network.Any(), key)
+                network.Time.Schedule(IntervalMs, () => new DhtLookup(network, network.PickRandomNode(), key)
                     {
-                        SeeksValue = true,
-                        Done = get =>
+                        IsValueLookup = true,
+                        OnCompleted = get =>
                         {
                             gets.Add(get);
                             running--;
@@ -76,7 +76,7 @@ internal sealed record DhtScenario
         // // A peer that leaves during a lookup never completes it. Its query has timed out by this deadline.
         network.Time.RunUntil(network.Time.Now + (2 * (long)Options.QueryTimeout.TotalMilliseconds), () => running == 0);
         var times = gets.Select(g => g.Milliseconds).Order().ToList();
-        var first = gets.Where(g => g.FirstValue is not null).Select(g => g.FirstValue!.Value).Order().ToList();
+        var first = gets.Where(g => g.FirstValueMs is not null).Select(g => g.FirstValueMs!.Value).Order().ToList();
         return new DhtReport
         {
             Peers = Peers,
@@ -93,7 +93,7 @@ internal sealed record DhtScenario
             P50Ms = Percentile(times, 0.5),
             P99Ms = Percentile(times, 0.99),
             FirstValueP50Ms = Percentile(first, 0.5),
-            TableSize = network.Nodes.Where(n => n.Up).Average(n => n.Server.Table.Count),
+            TableSize = network.Nodes.Where(n => n.IsOnline).Average(n => n.Server.Table.Count),
             WallSeconds = watch.Elapsed.TotalSeconds,
             MemoryMiB = GC.GetTotalMemory(false) / (1024.0 * 1024),
         };
@@ -103,35 +103,35 @@ internal sealed record DhtScenario
 
     private static void Put(DhtNetwork network, byte[] key, Action<int> done)
     {
-        var from = network.Any();
+        var from = network.PickRandomNode();
         new DhtLookup(network, from, key)
         {
-            Done = found =>
+            OnCompleted = found =>
             {
-                var holders = 0;
+                var replicas = 0;
                 foreach (var peer in found.Closest)
                 {
                     network.Send(
                         from,
                         peer,
                         remote => remote.Server.Put(key, "value"u8.ToArray(), from.Id, network.Time.GetUtcNow()).Refusal is null,
-                        took => holders += took ? 1 : 0
+                        isStored => replicas += isStored ? 1 : 0
                     );
                 }
 
-                network.Time.After((long)network.Options.RpcTimeout.TotalMilliseconds, () => done(holders));
+                network.Time.Schedule((long)network.Options.RpcTimeout.TotalMilliseconds, () => done(replicas));
             },
         }.Start();
     }
 
-    private void Leave(DhtNetwork network, ChurnModel churn, Random random)
+    private void ScheduleDeparture(DhtNetwork network, ChurnModel churn, Random random)
     {
-        network.Time.After(churn.NextLeave(network.Nodes.Count(n => n.Up), random), () =>
+        network.Time.Schedule(churn.SampleNextDeparture(network.Nodes.Count(n => n.IsOnline), random), () =>
         {
-            var node = network.Any();
-            node.Up = false;
-            network.Time.After(churn.Absence(random), () => network.Return(node));
-            Leave(network, churn, random);
+            var node = network.PickRandomNode();
+            node.IsOnline = false;
+            network.Time.Schedule(churn.SampleAbsence(random), () => network.Rejoin(node));
+            ScheduleDeparture(network, churn, random);
         });
     }
 }

@@ -21,25 +21,25 @@ internal sealed class DeliveryFigures
     public void Add(MessageTrack track, int peer)
     {
         Expected++;
-        if (track.LatencyTo(peer) is not { } latency)
+        if (track.GetLatency(peer) is not { } latency)
         {
             return;
         }
 
         Delivered++;
         _latencies[latency] = _latencies.GetValueOrDefault(latency) + 1;
-        var hops = track.HopsTo(peer);
+        var hops = track.GetHops(peer);
         _hops[hops] = _hops.GetValueOrDefault(hops) + 1;
     }
 
     /// <summary>Returns the latency, in virtual milliseconds, that the given fraction of deliveries did not exceed.</summary>
-    public int Percentile(double share)
+    public int Percentile(double quantile)
     {
-        var left = (long)Math.Ceiling(share * Delivered);
+        var remaining = (long)Math.Ceiling(quantile * Delivered);
         foreach (var (latency, count) in _latencies.OrderBy(static l => l.Key))
         {
-            left -= count;
-            if (left <= 0)
+            remaining -= count;
+            if (remaining <= 0)
             {
                 return latency;
             }

@@ -14,14 +14,14 @@ internal sealed class GossipLink(GossipNode dialer, GossipNode listener, double 
     public double Latency { get; } = latency;
 
     /// <summary>Whether neither end has closed the link.</summary>
-    public bool Open { get; set; } = true;
+    public bool IsOpen { get; set; } = true;
 
-    public GossipNode Other(GossipNode end) => ReferenceEquals(end, Dialer) ? Listener : Dialer;
+    public GossipNode GetOtherEnd(GossipNode end) => ReferenceEquals(end, Dialer) ? Listener : Dialer;
 
     /// <summary>
     /// Returns the actual arrival time of a packet that is due at <paramref name="at"/>. Packets in one direction arrive in order, as on TCP.
     /// </summary>
-    public long Arrival(GossipNode to, long at)
+    public long ScheduleArrival(GossipNode to, long at)
     {
         ref var last = ref ReferenceEquals(to, Dialer) ? ref _lastToDialer : ref _lastToListener;
         return last = Math.Max(last, at);

@@ -10,13 +10,13 @@ internal abstract class GossipNode(GossipSimulation network, int number, IPAddre
     /// <summary>The peer's index in the network.</summary>
     public int Number { get; } = number;
 
-    public PeerId Id { get; } = SimulatedPeers.Id(number);
+    public PeerId Id { get; } = SimulatedPeers.GetId(number);
 
     /// <summary>The source address of the node's connections.</summary>
     public IPAddress Address { get; } = address ?? new IPAddress([10, (byte)(number >> 16), (byte)(number >> 8), (byte)number]);
 
     /// <summary>Whether the node has joined and not left.</summary>
-    public bool Up { get; set; }
+    public bool IsOnline { get; set; }
 
     /// <summary>The time at which the node joined, in virtual milliseconds.</summary>
     public long JoinedAt { get; set; }
@@ -25,21 +25,21 @@ internal abstract class GossipNode(GossipSimulation network, int number, IPAddre
     public Dictionary<PeerId, GossipLink> Links { get; } = [];
 
     /// <summary>The number of outbound connections, including dials in flight.</summary>
-    public int Dialled { get; set; }
+    public int OutboundCount { get; set; }
 
     /// <summary>The target number of outbound connections. If the node has fewer, it dials on its next heartbeat.</summary>
-    public int WantsDialled { get; set; }
+    public int TargetOutboundCount { get; set; }
 
     /// <summary>Whether the node runs only the unmodified router. Attackers are excluded from all figures.</summary>
-    public virtual bool Honest => false;
+    public virtual bool IsHonest => false;
 
     protected GossipSimulation Network { get; } = network;
 
-    public abstract void Joined();
+    public abstract void OnJoined();
 
-    public abstract void Connected(GossipLink link);
+    public abstract void OnConnected(GossipLink link);
 
-    public abstract void Disconnected(GossipLink link);
+    public abstract void OnDisconnected(GossipLink link);
 
     public abstract void Receive(GossipLink link, SignedMessage message, int hops);
 

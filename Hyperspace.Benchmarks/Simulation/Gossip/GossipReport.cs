@@ -95,7 +95,7 @@ internal sealed record GossipReport
         var text = new StringBuilder(Heading).Append('\n').AppendJoin('\n', reports.Select(static r => r.ToRow())).Append('\n');
         foreach (var report in reports)
         {
-            text.Append('\n').Append(report.Remarks());
+            text.Append('\n').Append(report.FormatSummary());
         }
 
         return text.ToString();
@@ -104,19 +104,19 @@ internal sealed record GossipReport
     /// <summary>Renders an SVG plot of cost against the number of peers.</summary>
     public static string Plot(IReadOnlyList<GossipReport> reports)
     {
-        PlotSeries Over(string name, Func<GossipReport, double> value) => new(name, [.. reports.Select(r => ((double)r.Peers, value(r)))]);
+        PlotSeries CreateSeries(string name, Func<GossipReport, double> value) => new(name, [.. reports.Select(r => ((double)r.Peers, value(r)))]);
         return SvgPlot.Render(
             "peers",
             [
-                new PlotPanel("latency, ms", [Over("p50", static r => r.P50Ms), Over("p99", static r => r.P99Ms)]),
-                new PlotPanel("hops from author to receiver", [Over("mean", static r => r.Hops), Over("log D of N", static r => Math.Log(r.Peers, 6))]),
-                new PlotPanel("kB sent per peer", [Over("all", static r => r.BytesPerPeer / 1000), Over("control", static r => r.ControlBytesPerPeer / 1000)]),
-                new PlotPanel("duplicates per message", [Over("duplicates", static r => r.Duplicates)]),
+                new PlotPanel("latency, ms", [CreateSeries("p50", static r => r.P50Ms), CreateSeries("p99", static r => r.P99Ms)]),
+                new PlotPanel("hops from author to receiver", [CreateSeries("mean", static r => r.Hops), CreateSeries("log D of N", static r => Math.Log(r.Peers, 6))]),
+                new PlotPanel("kB sent per peer", [CreateSeries("all", static r => r.BytesPerPeer / 1000), CreateSeries("control", static r => r.ControlBytesPerPeer / 1000)]),
+                new PlotPanel("duplicates per message", [CreateSeries("duplicates", static r => r.Duplicates)]),
             ]
         );
     }
 
-    private string Remarks()
+    private string FormatSummary()
     {
         var text = string.Create(
             CultureInfo.InvariantCulture,

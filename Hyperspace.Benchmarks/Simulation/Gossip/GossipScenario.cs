@@ -61,7 +61,7 @@ internal sealed record GossipScenario
             if (Attack is { JoinInterval: > 0 and var wait })
             {
                 // // Each peer dials only the peers that have already joined.
-                honest[i].WantsDialled = Dials;
+                honest[i].TargetOutboundCount = Dials;
                 simulation.Run(wait);
             }
         }
@@ -69,11 +69,11 @@ internal sealed record GossipScenario
         Connect(simulation, honest);
         if (Churn is { } churn)
         {
-            simulation.Churn(churn);
+            simulation.StartChurn(churn);
         }
 
         simulation.Run((long)WarmUp.TotalMilliseconds);
-        Attack?.WarmedUp(simulation);
+        Attack?.OnWarmedUp(simulation);
 
         var all = new DeliveryFigures();
         var victims = new DeliveryFigures();
@@ -81,9 +81,9 @@ internal sealed record GossipScenario
         var start = simulation.Traffic;
         var startedAt = simulation.Now;
         var partitionAt = (Messages / 2) - (int)(Partition / Interval / 2);
-        if (Attack is { CountsFrom: var from } && from > startedAt)
+        if (Attack is { MeasurementStart: var from } && from > startedAt)
         {
-            simulation.After(from - startedAt, () => (start, startedAt) = (simulation.Traffic, simulation.Now));
+            simulation.Schedule(from - startedAt, () => (start, startedAt) = (simulation.Traffic, simulation.Now));
         }
 
         for (var i = 0; i < Messages; i++)
@@ -91,7 +91,7 @@ internal sealed record GossipScenario
             if (Partition > TimeSpan.Zero && i == partitionAt)
             {
                 simulation.Partition(static n => n.Number % 2);
-                simulation.After((long)Partition.TotalMilliseconds, simulation.Heal);
+                simulation.Schedule((long)Partition.TotalMilliseconds, simulation.Heal);
             }
 
             Publish(simulation, random, all, victims);
@@ -112,7 +112,7 @@ internal sealed record GossipScenario
             Loss = Network.Loss,
             Churn = Churn?.PerMinute ?? 0,
             Attack = Attack?.Name,
-            Attackers = simulation.Nodes.Count(static n => n.Up && !n.Honest),
+            Attackers = simulation.Nodes.Count(static n => n.IsOnline && !n.IsHonest),
             Delivery = all.Ratio,
             Expected = all.Expected,
             VictimDelivery = victims.Expected > 0 ? victims.Ratio : null,
@@ -123,9 +123,9 @@ internal sealed record GossipScenario
             Duplicates = all.Delivered == 0 ? 0 : (double)traffic.Duplicates / all.Delivered,
             BytesPerPeer = (double)traffic.Bytes / Peers,
             ControlBytesPerPeer = (double)traffic.ControlBytes / Peers,
-            MeshDegree = simulation.Honest.Select(static n => n.Router.MeshOf(GossipSimulation.Topic).Count).DefaultIfEmpty().Average(),
-            AttackersInMeshes = ShareOfMeshes(simulation),
-            AttackerScore = MeanScoreOfAttackers(simulation),
+            MeshDegree = simulation.HonestNodes.Select(static n => n.Router.MeshOf(GossipSimulation.Topic).Count).DefaultIfEmpty().Average(),
+            AttackersInMeshes = GetAttackerMeshShare(simulation),
+            AttackerScore = GetMeanAttackerScore(simulation),
             VirtualSeconds = (simulation.Now - startedAt) / 1000.0,
             WallSeconds = watch.Elapsed.TotalSeconds,
             MemoryMiB = GC.GetTotalMemory(false) / (1024.0 * 1024),
@@ -134,10 +134,10 @@ internal sealed record GossipScenario
 
     private void Connect(GossipSimulation simulation, List<GossipNode> honest)
     {
-        var candidates = Attack is { Found: true } ? simulation.Nodes : honest;
+        var candidates = Attack is { IsDiscoverable: true } ? simulation.Nodes : honest;
         foreach (var node in honest)
         {
-            node.WantsDialled = Math.Min(Dials, (candidates.Count - 1) / 2);
+            node.TargetOutboundCount = Math.Min(Dials, (candidates.Count - 1) / 2);
         }
 
         simulation.ConnectAtRandom(honest, candidates);
@@ -146,7 +146,7 @@ internal sealed record GossipScenario
 
     private void Publish(GossipSimulation simulation, Random random, DeliveryFigures all, DeliveryFigures victims)
     {
-        if ((Attack?.Publisher(random) ?? simulation.AnyHonest(random, simulation.Now - (long)MinAge.TotalMilliseconds)) is not { Up: true } author)
+        if ((Attack?.ChoosePublisher(random) ?? simulation.PickHonestNode(random, simulation.Now - (long)MinAge.TotalMilliseconds)) is not { IsOnline: true } author)
         {
             return;
         }
@@ -155,22 +155,22 @@ internal sealed record GossipScenario
         random.NextBytes(data);
         if (data.Length > 0)
         {
-            data[0] = Attack.FitPayload;
+            data[0] = Attack.ValidPayloadPrefix;
         }
 
         var track = simulation.Publish(author, data);
-        var side = simulation.Side;
-        simulation.After((long)Lifetime.TotalMilliseconds, () =>
+        var side = simulation.PartitionSide;
+        simulation.Schedule((long)Lifetime.TotalMilliseconds, () =>
         {
-            simulation.Forget(track);
-            if (track.PublishedAt < (Attack?.CountsFrom ?? 0))
+            simulation.StopTracking(track);
+            if (track.PublishedAt < (Attack?.MeasurementStart ?? 0))
             {
                 return;
             }
 
             // // No delivery is expected at a peer that is partitioned from the author at the start or end of the message's lifetime.
-            side ??= simulation.Side;
-            foreach (var node in simulation.Honest)
+            side ??= simulation.PartitionSide;
+            foreach (var node in simulation.HonestNodes)
             {
                 if (
                     node.JoinedAt > track.PublishedAt - (long)MinAge.TotalMilliseconds
@@ -190,17 +190,17 @@ internal sealed record GossipScenario
         });
     }
 
-    private static double? ShareOfMeshes(GossipSimulation simulation)
+    private static double? GetAttackerMeshShare(GossipSimulation simulation)
     {
-        var attackers = simulation.Nodes.Where(static n => n.Up && !n.Honest).Select(static n => n.Id).ToHashSet();
-        var slots = simulation.Honest.SelectMany(static n => n.Router.MeshOf(GossipSimulation.Topic)).ToList();
+        var attackers = simulation.Nodes.Where(static n => n.IsOnline && !n.IsHonest).Select(static n => n.Id).ToHashSet();
+        var slots = simulation.HonestNodes.SelectMany(static n => n.Router.MeshOf(GossipSimulation.Topic)).ToList();
         return attackers.Count == 0 || slots.Count == 0 ? null : (double)slots.Count(attackers.Contains) / slots.Count;
     }
 
-    private static double? MeanScoreOfAttackers(GossipSimulation simulation)
+    private static double? GetMeanAttackerScore(GossipSimulation simulation)
     {
         var scores = simulation
-            .Honest.SelectMany(static n => n.Links.Values.Select(l => l.Other(n)).Where(static o => !o.Honest).Select(o => n.Router.ScoreOf(o.Id)))
+            .HonestNodes.SelectMany(static n => n.Links.Values.Select(l => l.GetOtherEnd(n)).Where(static o => !o.IsHonest).Select(o => n.Router.ScoreOf(o.Id)))
             .ToList();
         return scores.Count == 0 ? null : scores.Average();
     }

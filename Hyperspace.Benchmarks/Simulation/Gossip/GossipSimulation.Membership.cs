@@ -6,34 +6,34 @@ internal sealed partial class GossipSimulation
     private const int HandshakeTrips = 6;
     private readonly HashSet<(int, int)> _dialling = [];
 
-    /// <summary>The network's peers, indexed by number. <see cref="GossipNode.Up"/> is false for offline peers.</summary>
+    /// <summary>The network's peers, indexed by number. <see cref="GossipNode.IsOnline"/> is false for offline peers.</summary>
     public List<GossipNode> Nodes { get; } = [];
 
     /// <summary>The honest peers that are online.</summary>
-    public IEnumerable<RouterNode> Honest => Nodes.Where(static n => n.Up && n.Honest).Cast<RouterNode>();
+    public IEnumerable<RouterNode> HonestNodes => Nodes.Where(static n => n.IsOnline && n.IsHonest).Cast<RouterNode>();
 
     /// <summary>A function that returns a node's side of the partition, or null if the network is not partitioned.</summary>
-    public Func<GossipNode, int>? Side { get; private set; }
+    public Func<GossipNode, int>? PartitionSide { get; private set; }
 
     /// <summary>Adds a new or returning node to the network. The node dials toward its target connection count from its first heartbeat.</summary>
-    public T Join<T>(T node, int wantsDialled = 0)
+    public T Join<T>(T node, int targetOutboundCount = 0)
         where T : GossipNode
     {
         if (node.Number == Nodes.Count)
         {
             Nodes.Add(node);
         }
-        else if (Nodes[node.Number].Up)
+        else if (Nodes[node.Number].IsOnline)
         {
             throw new InvalidOperationException($"Peer {node.Number} is already online.");
         }
 
         Nodes[node.Number] = node;
-        node.Up = true;
+        node.IsOnline = true;
         node.JoinedAt = Now;
-        node.WantsDialled = wantsDialled;
-        node.Joined();
-        Beat(node, _random.Next(1, (int)Parameters.HeartbeatInterval.TotalMilliseconds));
+        node.TargetOutboundCount = targetOutboundCount;
+        node.OnJoined();
+        ScheduleHeartbeat(node, _random.Next(1, (int)Parameters.HeartbeatInterval.TotalMilliseconds));
         return node;
     }
 
@@ -45,7 +45,7 @@ internal sealed partial class GossipSimulation
             Disconnect(link, node);
         }
 
-        node.Up = false;
+        node.IsOnline = false;
     }
 
     /// <summary>Connects two nodes immediately.</summary>
@@ -53,8 +53,8 @@ internal sealed partial class GossipSimulation
     {
         if (!ReferenceEquals(dialer, listener) && !dialer.Links.ContainsKey(listener.Id))
         {
-            dialer.Dialled++;
-            Opened(NewLink(dialer, listener));
+            dialer.OutboundCount++;
+            OnOpened(CreateLink(dialer, listener));
         }
     }
 
@@ -66,23 +66,23 @@ internal sealed partial class GossipSimulation
             return;
         }
 
-        dialer.Dialled++;
-        var link = NewLink(dialer, listener);
+        dialer.OutboundCount++;
+        var link = CreateLink(dialer, listener);
         _events.Schedule(Now + (long)Math.Ceiling(HandshakeTrips * link.Latency), new Event(EventKind.Open, null, link, null, 0));
     }
 
     /// <summary>Closes a connection from one end. That end is notified immediately, and the other end after the network delay.</summary>
-    public void Disconnect(GossipLink link, GossipNode by)
+    public void Disconnect(GossipLink link, GossipNode closer)
     {
-        if (!link.Open)
+        if (!link.IsOpen)
         {
             return;
         }
 
-        link.Open = false;
-        var other = link.Other(by);
-        NoticeClosed(by, link);
-        _events.Schedule(link.Arrival(other, Now + Model.Delay(link.Latency, _random)), new Event(EventKind.Closed, other, link, null, 0));
+        link.IsOpen = false;
+        var other = link.GetOtherEnd(closer);
+        OnClosed(closer, link);
+        _events.Schedule(link.ScheduleArrival(other, Now + Model.SampleDelay(link.Latency, _random)), new Event(EventKind.Closed, other, link, null, 0));
     }
 
     /// <summary>
@@ -91,17 +91,17 @@ internal sealed partial class GossipSimulation
     /// </summary>
     public void Partition(Func<GossipNode, int> side)
     {
-        Side = side;
-        After(30_000, () =>
+        PartitionSide = side;
+        Schedule(30_000, () =>
         {
-            if (Side != side)
+            if (PartitionSide != side)
             {
                 return;
             }
 
             foreach (var node in Nodes)
             {
-                foreach (var link in node.Links.Values.Where(IsCut).ToList())
+                foreach (var link in node.Links.Values.Where(IsPartitioned).ToList())
                 {
                     Disconnect(link, node);
                 }
@@ -110,19 +110,19 @@ internal sealed partial class GossipSimulation
     }
 
     /// <summary>Ends the partition. Peers reconnect as they dial.</summary>
-    public void Heal() => Side = null;
+    public void Heal() => PartitionSide = null;
 
     /// <summary>Starts churn among the honest peers.</summary>
-    public void Churn(ChurnModel churn)
+    public void StartChurn(ChurnModel churn)
     {
-        var population = Nodes.Count(static n => n.Honest);
+        var population = Nodes.Count(static n => n.IsHonest);
         var random = new Random(NextSeed());
-        void Next() => After(churn.NextLeave(population, random), () =>
+        void Next() => Schedule(churn.SampleNextDeparture(population, random), () =>
             {
-                if (AnyHonest(random) is { } leaver)
+                if (PickHonestNode(random) is { } leaver)
                 {
                     Leave(leaver);
-                    After(churn.Absence(random), () => Join(new RouterNode(this, leaver.Number), leaver.WantsDialled));
+                    Schedule(churn.SampleAbsence(random), () => Join(new RouterNode(this, leaver.Number), leaver.TargetOutboundCount));
                 }
 
                 Next();
@@ -131,11 +131,11 @@ internal sealed partial class GossipSimulation
     }
 
     /// <summary>Returns a random honest, online peer that joined by the given time, or null if none is found.</summary>
-    public RouterNode? AnyHonest(Random random, long joinedBy = long.MaxValue)
+    public RouterNode? PickHonestNode(Random random, long joinedBy = long.MaxValue)
     {
         for (var tries = 0; tries < 1000; tries++)
         {
-            if (Nodes[random.Next(Nodes.Count)] is RouterNode { Up: true, Honest: true } node && node.JoinedAt <= joinedBy)
+            if (Nodes[random.Next(Nodes.Count)] is RouterNode { IsOnline: true, IsHonest: true } node && node.JoinedAt <= joinedBy)
             {
                 return node;
             }
@@ -149,55 +149,55 @@ internal sealed partial class GossipSimulation
     {
         foreach (var node in dialers)
         {
-            for (var tries = 0; node.Dialled < node.WantsDialled && tries < 20 * node.WantsDialled; tries++)
+            for (var tries = 0; node.OutboundCount < node.TargetOutboundCount && tries < 20 * node.TargetOutboundCount; tries++)
             {
                 Connect(node, candidates[_random.Next(candidates.Count)]);
             }
         }
     }
 
-    private GossipLink NewLink(GossipNode dialer, GossipNode listener) => new(dialer, listener, Model.LatencyBetween(dialer.Number, listener.Number, _seed));
+    private GossipLink CreateLink(GossipNode dialer, GossipNode listener) => new(dialer, listener, Model.GetMedianLatency(dialer.Number, listener.Number, _seed));
 
-    private bool IsCut(GossipLink link) => Side is { } side && side(link.Dialer) != side(link.Listener);
+    private bool IsPartitioned(GossipLink link) => PartitionSide is { } side && side(link.Dialer) != side(link.Listener);
 
-    private void Opened(GossipLink link)
+    private void OnOpened(GossipLink link)
     {
         var (dialer, listener) = (link.Dialer, link.Listener);
         _dialling.Remove((dialer.Number, listener.Number));
-        if (!dialer.Up || !listener.Up || dialer.Links.ContainsKey(listener.Id) || listener.Links.ContainsKey(dialer.Id) || IsCut(link))
+        if (!dialer.IsOnline || !listener.IsOnline || dialer.Links.ContainsKey(listener.Id) || listener.Links.ContainsKey(dialer.Id) || IsPartitioned(link))
         {
-            dialer.Dialled--;
+            dialer.OutboundCount--;
             return;
         }
 
         dialer.Links[listener.Id] = link;
         listener.Links[dialer.Id] = link;
-        dialer.Connected(link);
-        listener.Connected(link);
+        dialer.OnConnected(link);
+        listener.OnConnected(link);
     }
 
-    private void NoticeClosed(GossipNode node, GossipLink link)
+    private void OnClosed(GossipNode node, GossipLink link)
     {
-        var other = link.Other(node);
+        var other = link.GetOtherEnd(node);
         if (node.Links.TryGetValue(other.Id, out var known) && ReferenceEquals(known, link))
         {
             node.Links.Remove(other.Id);
             if (ReferenceEquals(link.Dialer, node))
             {
-                node.Dialled--;
+                node.OutboundCount--;
             }
 
-            node.Disconnected(link);
+            node.OnDisconnected(link);
         }
     }
 
     /// <summary>Dials known peers if the node has too few connections. In the simulation, every peer is known.</summary>
-    private void KeepDialled(GossipNode node)
+    private void MaintainConnections(GossipNode node)
     {
-        for (var tries = 0; node.Dialled < node.WantsDialled && tries < 2 * node.WantsDialled; tries++)
+        for (var tries = 0; node.OutboundCount < node.TargetOutboundCount && tries < 2 * node.TargetOutboundCount; tries++)
         {
             var other = Nodes[_random.Next(Nodes.Count)];
-            if (other.Up)
+            if (other.IsOnline)
             {
                 Dial(node, other);
             }

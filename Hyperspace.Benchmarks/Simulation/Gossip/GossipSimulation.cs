@@ -40,7 +40,7 @@ internal sealed partial class GossipSimulation
         Heartbeat,
         Open,
         Closed,
-        Act,
+        Callback,
     }
 
     public NetworkModel Model { get; set; }
@@ -63,7 +63,7 @@ internal sealed partial class GossipSimulation
     public GossipTraffic Traffic { get; private set; }
 
     /// <summary>The number of messages that are being tracked.</summary>
-    public int Followed => _tracks.Count;
+    public int TrackedCount => _tracks.Count;
 
     public int NextSeed() => _random.Next();
 
@@ -71,14 +71,14 @@ internal sealed partial class GossipSimulation
     public void Run(long milliseconds)
     {
         var end = Now + milliseconds;
-        while (_events.TryNext(end, out var e))
+        while (_events.TryDequeue(end, out var e))
         {
             Handle(e);
         }
     }
 
     /// <summary>Schedules an action to run after the given number of virtual milliseconds.</summary>
-    public void After(long milliseconds, Action act) => _events.Schedule(Now + milliseconds, new Event(EventKind.Act, null, null, act, 0));
+    public void Schedule(long milliseconds, Action action) => _events.Schedule(Now + milliseconds, new Event(EventKind.Callback, null, null, action, 0));
 
     /// <summary>Signs and publishes a payload from the given node, and starts tracking the message.</summary>
     public MessageTrack Publish(RouterNode author, ReadOnlySpan<byte> data)
@@ -86,7 +86,7 @@ internal sealed partial class GossipSimulation
         var message = Sign(author.Number, data);
         Span<byte> header = stackalloc byte[32];
         var track = new MessageTrack(message, author, Now, Nodes.Count, GossipRpcCodec.WriteMessageHeader(header, message) + message.Encoded.Length);
-        track.Arrived(author.Number, Now, 0);
+        track.RecordArrival(author.Number, Now, 0);
         _tracks[message] = track;
         author.Publish(message);
         return track;
@@ -95,24 +95,24 @@ internal sealed partial class GossipSimulation
     /// <summary>Creates a message that is signed by the given peer.</summary>
     public SignedMessage Sign(int author, ReadOnlySpan<byte> data)
     {
-        using var keys = SimulatedPeers.Keys(author);
-        return SignedMessage.Sign(keys, new Author(SimulatedPeers.Id(author), keys.PublicKey), Topic, data, ++_sequence, Parameters.MessageIdForm);
+        using var keys = SimulatedPeers.CreateKeys(author);
+        return SignedMessage.Sign(keys, new Author(SimulatedPeers.GetId(author), keys.PublicKey), Topic, data, ++_sequence, Parameters.MessageIdForm);
     }
 
     /// <summary>Stops tracking a message.</summary>
-    public void Forget(MessageTrack track) => _tracks.Remove(track.Message);
+    public void StopTracking(MessageTrack track) => _tracks.Remove(track.Message);
 
     /// <summary>Records the first delivery of a message to a node's application.</summary>
-    public void Delivered(GossipNode node, SignedMessage message, int hops)
+    public void RecordDelivery(GossipNode node, SignedMessage message, int hops)
     {
         if (_tracks.TryGetValue(message, out var track))
         {
-            track.Arrived(node.Number, Now, hops);
+            track.RecordArrival(node.Number, Now, hops);
         }
     }
 
     /// <summary>Records that a node received duplicate messages.</summary>
-    public void Duplicated(long count) => Traffic = Traffic with { Duplicates = Traffic.Duplicates + count };
+    public void RecordDuplicates(long count) => Traffic = Traffic with { Duplicates = Traffic.Duplicates + count };
 
     public void Send(GossipNode from, PeerId to, SignedMessage message)
     {
@@ -121,15 +121,15 @@ internal sealed partial class GossipSimulation
             return;
         }
 
-        var followed = _tracks.TryGetValue(message, out var track);
+        var isTracked = _tracks.TryGetValue(message, out var track);
         Span<byte> header = stackalloc byte[32];
-        var size = followed ? track!.FrameSize : GossipRpcCodec.WriteMessageHeader(header, message) + message.Encoded.Length;
-        if (from.Honest)
+        var size = isTracked ? track!.FrameSize : GossipRpcCodec.WriteMessageHeader(header, message) + message.Encoded.Length;
+        if (from.IsHonest)
         {
             Traffic = Traffic with { Messages = Traffic.Messages + 1, Bytes = Traffic.Bytes + size };
         }
 
-        PersistAndReply(from, link, EventKind.Message, message, followed ? track!.HopsTo(from.Number) + 1 : 0);
+        Transmit(from, link, EventKind.Message, message, isTracked ? track!.GetHops(from.Number) + 1 : 0);
     }
 
     public void Send(GossipNode from, PeerId to, GossipRpc control)
@@ -139,13 +139,13 @@ internal sealed partial class GossipSimulation
             return;
         }
 
-        var size = SizeOf(control);
-        if (from.Honest)
+        var size = GetEncodedSize(control);
+        if (from.IsHonest)
         {
             Traffic = Traffic with { Controls = Traffic.Controls + 1, Bytes = Traffic.Bytes + size, ControlBytes = Traffic.ControlBytes + size };
         }
 
-        PersistAndReply(from, link, EventKind.Control, control, 0);
+        Transmit(from, link, EventKind.Control, control, 0);
     }
 
     /// <summary>Sends an RPC forged by an attacker. The RPC passes through the codec, because the codec's limits are part of the defense.</summary>
@@ -163,21 +163,21 @@ internal sealed partial class GossipSimulation
             {
                 if (from.Links.TryGetValue(peer, out var link))
                 {
-                    PersistAndReply(from, link, EventKind.Control, rpc, 0);
+                    Transmit(from, link, EventKind.Control, rpc, 0);
                 }
             }
         }
     }
 
-    private void PersistAndReply(GossipNode from, GossipLink link, EventKind kind, object payload, int hops)
+    private void Transmit(GossipNode from, GossipLink link, EventKind kind, object payload, int hops)
     {
-        if (Model.Loses(_random) || IsCut(link))
+        if (Model.ShouldDrop(_random) || IsPartitioned(link))
         {
             return;
         }
 
-        var to = link.Other(from);
-        var at = link.Arrival(to, Now + Model.Delay(link.Latency, _random));
+        var to = link.GetOtherEnd(from);
+        var at = link.ScheduleArrival(to, Now + Model.SampleDelay(link.Latency, _random));
         _events.Schedule(at, new Event(kind, to, link, payload, hops));
     }
 
@@ -185,32 +185,32 @@ internal sealed partial class GossipSimulation
     {
         switch (e.Kind)
         {
-            case EventKind.Message when e.Link!.Open && e.Node!.Up:
+            case EventKind.Message when e.Link!.IsOpen && e.Node!.IsOnline:
                 e.Node.Receive(e.Link, (SignedMessage)e.Payload!, e.Hops);
                 break;
-            case EventKind.Control when e.Link!.Open && e.Node!.Up:
+            case EventKind.Control when e.Link!.IsOpen && e.Node!.IsOnline:
                 e.Node.Receive(e.Link, (GossipRpc)e.Payload!);
                 break;
-            case EventKind.Heartbeat when e.Node!.Up:
+            case EventKind.Heartbeat when e.Node!.IsOnline:
                 e.Node.Heartbeat();
-                KeepDialled(e.Node);
-                Beat(e.Node, (long)Parameters.HeartbeatInterval.TotalMilliseconds);
+                MaintainConnections(e.Node);
+                ScheduleHeartbeat(e.Node, (long)Parameters.HeartbeatInterval.TotalMilliseconds);
                 break;
             case EventKind.Open:
-                Opened(e.Link!);
+                OnOpened(e.Link!);
                 break;
             case EventKind.Closed:
-                NoticeClosed(e.Node!, e.Link!);
+                OnClosed(e.Node!, e.Link!);
                 break;
-            case EventKind.Act:
+            case EventKind.Callback:
                 ((Action)e.Payload!)();
                 break;
         }
     }
 
-    private void Beat(GossipNode node, long wait) => _events.Schedule(Now + wait, new Event(EventKind.Heartbeat, node, null, null, 0));
+    private void ScheduleHeartbeat(GossipNode node, long wait) => _events.Schedule(Now + wait, new Event(EventKind.Heartbeat, node, null, null, 0));
 
-    private int SizeOf(GossipRpc control)
+    private int GetEncodedSize(GossipRpc control)
     {
         // // Cache the size: a heartbeat announces the same IDs to several peers, and these are the most common RPCs.
         var announcement = control is { IHave: [var ihave], Subscriptions: null, IWant: null, Graft: null, Prune: null, IDontWant: null } ? ihave.Ids : null;

@@ -23,7 +23,7 @@ internal sealed record GossipSoak
     public int Seed { get; init; } = 1;
 
     /// <summary>The virtual hours at which to take samples. A sample is always taken at the end.</summary>
-    public IReadOnlyList<double> LookAt { get; init; } = [1, 6, 12, 24];
+    public IReadOnlyList<double> SampleHours { get; init; } = [1, 6, 12, 24];
 
     /// <summary>Runs the soak test, and reports one line per sample to <paramref name="progress"/>.</summary>
     public IReadOnlyList<SoakSample> Run(Action<string>? progress = null)
@@ -35,13 +35,13 @@ internal sealed record GossipSoak
             .Select(i => (GossipNode)simulation.Join(new RouterNode(simulation, i), Math.Min(Dials, (Peers - 1) / 2)))
             .ToList();
         simulation.ConnectAtRandom(nodes, nodes);
-        simulation.Churn(Churn);
+        simulation.StartChurn(Churn);
         simulation.Run(10_000);
 
         var random = new Random(simulation.NextSeed());
         var samples = new List<SoakSample>();
         var figures = new DeliveryFigures();
-        foreach (var hour in LookAt.Where(h => h < Hours).Append(Hours))
+        foreach (var hour in SampleHours.Where(h => h < Hours).Append(Hours))
         {
             while (simulation.Now < hour * 3_600_000)
             {
@@ -49,7 +49,7 @@ internal sealed record GossipSoak
                 simulation.Run((long)Interval.TotalMilliseconds);
             }
 
-            samples.Add(Look(simulation, hour, figures));
+            samples.Add(TakeSample(simulation, hour, figures));
             figures = new DeliveryFigures();
             progress?.Invoke(
                 string.Create(CultureInfo.InvariantCulture, $"hour {hour:0.#}: {samples[^1].HeapMiB:0.0} MiB, after {watch.Elapsed.TotalSeconds:0} s.")
@@ -61,7 +61,7 @@ internal sealed record GossipSoak
 
     private static void Publish(GossipSimulation simulation, Random random, DeliveryFigures figures)
     {
-        if (simulation.AnyHonest(random, simulation.Now - 5000) is not { } author)
+        if (simulation.PickHonestNode(random, simulation.Now - 5000) is not { } author)
         {
             return;
         }
@@ -69,19 +69,19 @@ internal sealed record GossipSoak
         var data = new byte[256];
         random.NextBytes(data);
         var track = simulation.Publish(author, data);
-        simulation.After(10_000, () =>
+        simulation.Schedule(10_000, () =>
         {
-            simulation.Forget(track);
-            foreach (var node in simulation.Honest.Where(n => n.JoinedAt <= track.PublishedAt - 5000 && !ReferenceEquals(n, author)))
+            simulation.StopTracking(track);
+            foreach (var node in simulation.HonestNodes.Where(n => n.JoinedAt <= track.PublishedAt - 5000 && !ReferenceEquals(n, author)))
             {
                 figures.Add(track, node.Number);
             }
         });
     }
 
-    private static SoakSample Look(GossipSimulation simulation, double hour, DeliveryFigures figures)
+    private static SoakSample TakeSample(GossipSimulation simulation, double hour, DeliveryFigures figures)
     {
-        var sizes = simulation.Honest.Select(static n => n.Router.Sizes).ToList();
+        var sizes = simulation.HonestNodes.Select(static n => n.Router.Sizes).ToList();
         return new SoakSample(
             hour,
             GC.GetTotalMemory(forceFullCollection: true) / (1024.0 * 1024),

@@ -5,7 +5,7 @@ namespace Hyperspace.Benchmarks.Simulation.Gossip;
 /// <summary>Tracks the propagation of one message through the network.</summary>
 internal sealed class MessageTrack(SignedMessage message, GossipNode author, long publishedAt, int peers, int frameSize)
 {
-    private readonly int[] _at = NewArray(peers);
+    private readonly int[] _latencies = NewArray(peers);
     private readonly byte[] _hops = new byte[peers];
 
     public SignedMessage Message { get; } = message;
@@ -18,16 +18,16 @@ internal sealed class MessageTrack(SignedMessage message, GossipNode author, lon
     public int FrameSize { get; } = frameSize;
 
     /// <summary>Returns the number of links that the message crossed to reach a peer, or 0 for the author and for peers that it did not reach.</summary>
-    public int HopsTo(int peer) => _hops[peer];
+    public int GetHops(int peer) => _hops[peer];
 
     /// <summary>Returns the milliseconds from publication to delivery at a peer, or null if the message was not delivered.</summary>
-    public int? LatencyTo(int peer) => _at[peer] < 0 ? null : _at[peer];
+    public int? GetLatency(int peer) => _latencies[peer] < 0 ? null : _latencies[peer];
 
-    public void Arrived(int peer, long now, int hops)
+    public void RecordArrival(int peer, long now, int hops)
     {
-        if (_at[peer] < 0)
+        if (_latencies[peer] < 0)
         {
-            _at[peer] = (int)(now - PublishedAt);
+            _latencies[peer] = (int)(now - PublishedAt);
             _hops[peer] = (byte)Math.Min(hops, byte.MaxValue);
         }
     }

@@ -23,29 +23,29 @@ internal class RouterNode : GossipNode
     public GossipSubRouter Router { get; }
 
     /// <inheritdoc/>
-    public override bool Honest => true;
+    public override bool IsHonest => true;
 
-    public override void Joined() => Act(static (node, effects) => node.Router.Subscribe(GossipSimulation.Topic, node.Network.Now, effects));
+    public override void OnJoined() => Execute(static (node, effects) => node.Router.Subscribe(GossipSimulation.Topic, node.Network.Now, effects));
 
-    public override void Connected(GossipLink link)
+    public override void OnConnected(GossipLink link)
     {
-        var other = link.Other(this);
+        var other = link.GetOtherEnd(this);
         Router.AddPeer(other.Id, GossipSubVersion.V12, ReferenceEquals(link.Dialer, this), Network.Effects, other.Address);
         Dispatch(0);
     }
 
-    public override void Disconnected(GossipLink link)
+    public override void OnDisconnected(GossipLink link)
     {
-        Router.RemovePeer(link.Other(this).Id, Network.Now);
+        Router.RemovePeer(link.GetOtherEnd(this).Id, Network.Now);
     }
 
     public override void Receive(GossipLink link, SignedMessage message, int hops)
     {
         var before = Router.Duplicates;
-        Router.ReceiveMessage(link.Other(this).Id, message, Network.Now, Network.Effects);
-        if (Honest)
+        Router.ReceiveMessage(link.GetOtherEnd(this).Id, message, Network.Now, Network.Effects);
+        if (IsHonest)
         {
-            Network.Duplicated(Router.Duplicates - before);
+            Network.RecordDuplicates(Router.Duplicates - before);
         }
 
         Dispatch(hops);
@@ -53,7 +53,7 @@ internal class RouterNode : GossipNode
 
     public override void Receive(GossipLink link, GossipRpc control)
     {
-        Router.Receive(link.Other(this).Id, control, Network.Now, Network.Effects);
+        Router.Receive(link.GetOtherEnd(this).Id, control, Network.Now, Network.Effects);
         Dispatch(0);
     }
 
@@ -70,14 +70,14 @@ internal class RouterNode : GossipNode
     }
 
     /// <summary>Runs an action on the router and executes the resulting effects.</summary>
-    public void Act(Action<RouterNode, List<GossipEffect>> act)
+    public void Execute(Action<RouterNode, List<GossipEffect>> action)
     {
-        act(this, Network.Effects);
+        action(this, Network.Effects);
         Dispatch(0);
     }
 
     /// <summary>Returns whether an outgoing effect is sent. Attackers override this method to drop or modify effects.</summary>
-    protected virtual bool Passes(ref GossipEffect effect) => true;
+    protected virtual bool ShouldSend(ref GossipEffect effect) => true;
 
     private void Dispatch(int hops)
     {
@@ -88,7 +88,7 @@ internal class RouterNode : GossipNode
             switch (effect.Kind)
             {
                 case GossipEffectKind.Deliver:
-                    Network.Delivered(this, effect.Message!, hops);
+                    Network.RecordDelivery(this, effect.Message!, hops);
                     break;
                 case GossipEffectKind.Validate:
                     Router.Validated(effect.Peer, effect.Message!, Network.Validator!(effect.Message!), Network.Now, effects);
@@ -100,10 +100,10 @@ internal class RouterNode : GossipNode
                     }
 
                     break;
-                case GossipEffectKind.SendMessage when Passes(ref effect):
+                case GossipEffectKind.SendMessage when ShouldSend(ref effect):
                     Network.Send(this, effect.Peer, effect.Message!);
                     break;
-                case GossipEffectKind.SendControl when Passes(ref effect):
+                case GossipEffectKind.SendControl when ShouldSend(ref effect):
                     Network.Send(this, effect.Peer, effect.Control!);
                     break;
             }

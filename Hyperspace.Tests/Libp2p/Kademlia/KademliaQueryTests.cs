@@ -27,9 +27,9 @@ public class KademliaQueryTests
         for (var i = 0; i < 100; i++)
         {
             var key = RandomKey(random);
-            var from = net.Any();
-            var found = net.Run(net.LookupOf(from, key));
-            var truth = net.Truth(from, key);
+            var from = net.PickRandomNode();
+            var found = net.Run(net.CreateLookup(from, key));
+            var truth = net.GetTrueClosest(from, key);
             exact += found.Closest.SequenceEqual(truth) ? 1 : 0;
             hops = Math.Max(hops, found.Hops);
             Assert.True(found.Closest.Intersect(truth).Count() >= 18);
@@ -48,17 +48,17 @@ public class KademliaQueryTests
         var random = new Random(4);
         for (var i = 0; i < 50; i++)
         {
-            net.Any().Up = false;
+            net.PickRandomNode().IsOnline = false;
         }
 
         net.Refresh();
         for (var i = 0; i < 20; i++)
         {
             var key = RandomKey(random);
-            var from = net.Any();
-            var found = net.Run(net.LookupOf(from, key));
-            Assert.True(found.Closest.Intersect(net.Truth(from, key)).Count() >= 18);
-            Assert.All(found.Closest, p => Assert.True(net.Find(p)!.Up));
+            var from = net.PickRandomNode();
+            var found = net.Run(net.CreateLookup(from, key));
+            Assert.True(found.Closest.Intersect(net.GetTrueClosest(from, key)).Count() >= 18);
+            Assert.All(found.Closest, p => Assert.True(net.Find(p)!.IsOnline));
         }
     }
 
@@ -73,11 +73,11 @@ public class KademliaQueryTests
         foreach (var node in net.Nodes.Skip(1))
         {
             // Each response lists 30 nonexistent peers, 10 more than the limit.
-            node.Lie = _ => [.. Enumerable.Range(0, 30).Select(_ => Peers.Number(1000 + (invented++ % 600)))];
+            node.FakeResponder = _ => [.. Enumerable.Range(0, 30).Select(_ => Peers.Number(1000 + (invented++ % 600)))];
         }
 
         var start = net.Time.Now;
-        var found = net.Run(net.LookupOf(net.Nodes[0], "key"u8.ToArray()));
+        var found = net.Run(net.CreateLookup(net.Nodes[0], "key"u8.ToArray()));
         Assert.True(found.Requests <= new QueryLimits().MaxRequests);
         Assert.True(net.Time.Now - start <= new QueryLimits().QueryTimeout.TotalMilliseconds);
         Assert.NotEmpty(found.Closest);

@@ -4,38 +4,38 @@ using System.Globalization;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>A fault that is injected into a multi-process peer.</summary>
-internal enum Disturbance
+internal enum ClusterFault
 {
     /// <summary>No fault has been injected yet.</summary>
     None,
 
     /// <summary>The leader is killed.</summary>
-    Kill,
+    KillLeader,
 
     /// <summary>The leader is stopped gracefully.</summary>
-    Leave,
+    StopLeader,
 
     /// <summary>A cluster member is killed.</summary>
     KillMember,
 
     /// <summary>A cluster member is stopped gracefully.</summary>
-    LeaveMember,
+    StopMember,
 
     /// <summary>The peer's database is restarted.</summary>
-    Restart,
+    RestartDatabase,
 }
 
 /// <summary>Tracks the longest time that any caller waited for a response after each kind of fault. This type is thread-safe.</summary>
-/// <param name="tell">Receives a message for each long wait.</param>
-internal sealed class Silences(Action<string> tell)
+/// <param name="progress">Receives a message for each long wait.</param>
+internal sealed class DowntimeTracker(Action<string> progress)
 {
-    private static readonly TimeSpan Long = TimeSpan.FromSeconds(1);
-    private readonly Action<string> _tell = tell;
+    private static readonly TimeSpan LogThreshold = TimeSpan.FromSeconds(1);
+    private readonly Action<string> _progress = progress;
     private readonly Lock _gate = new();
-    private readonly Dictionary<Disturbance, TimeSpan> _longest = [];
+    private readonly Dictionary<ClusterFault, TimeSpan> _maxDowntime = [];
     private readonly List<Caller> _callers = [];
-    private Disturbance _now;
-    private long _since = Stopwatch.GetTimestamp();
+    private ClusterFault _currentFault;
+    private long _faultTimestamp = Stopwatch.GetTimestamp();
 
     /// <summary>Registers a caller that calls continuously. Tracking starts with the caller's first response.</summary>
     public Caller Add(string name)
@@ -49,66 +49,66 @@ internal sealed class Silences(Action<string> tell)
     }
 
     /// <summary>Attributes all downtime that ends from now on to the given fault.</summary>
-    public void Begin(Disturbance disturbance)
+    public void Begin(ClusterFault fault)
     {
         lock (_gate)
         {
-            (_now, _since) = (disturbance, Stopwatch.GetTimestamp());
+            (_currentFault, _faultTimestamp) = (fault, Stopwatch.GetTimestamp());
         }
     }
 
     /// <summary>Counts the time since each caller's last response as downtime, to cover callers that never recovered.</summary>
     public void End()
     {
-        _callers.ForEach(caller => caller.EndSilence());
+        _callers.ForEach(caller => caller.EndDowntime());
     }
 
     /// <summary>Returns the maximum downtime after a kind of fault, in seconds.</summary>
-    public double SecondsAfter(Disturbance disturbance)
+    public double GetMaxDowntimeSeconds(ClusterFault fault)
     {
         lock (_gate)
         {
-            return _longest.GetValueOrDefault(disturbance).TotalSeconds;
+            return _maxDowntime.GetValueOrDefault(fault).TotalSeconds;
         }
     }
 
-    internal sealed class Caller(Silences all, string name)
+    internal sealed class Caller(DowntimeTracker tracker, string name)
     {
-        private long? _last;
+        private long? _lastResponseTimestamp;
 
         /// <summary>The number of responses that the caller received.</summary>
-        public int Answers { get; private set; }
+        public int ResponseCount { get; private set; }
 
         /// <summary>Records that the caller received a response.</summary>
-        public void Answered()
+        public void RecordResponse()
         {
-            EndSilence();
-            Answers++;
+            EndDowntime();
+            ResponseCount++;
         }
 
-        internal void EndSilence()
+        internal void EndDowntime()
         {
-            lock (all._gate)
+            lock (tracker._gate)
             {
                 var now = Stopwatch.GetTimestamp();
-                var silence = Stopwatch.GetElapsedTime(_last ?? now, now);
-                if (silence > all._longest.GetValueOrDefault(all._now))
+                var downtime = Stopwatch.GetElapsedTime(_lastResponseTimestamp ?? now, now);
+                if (downtime > tracker._maxDowntime.GetValueOrDefault(tracker._currentFault))
                 {
-                    all._longest[all._now] = silence;
+                    tracker._maxDowntime[tracker._currentFault] = downtime;
                 }
 
-                if (silence > Long && all._now != Disturbance.None)
+                if (downtime > LogThreshold && tracker._currentFault != ClusterFault.None)
                 {
-                    var after = Stopwatch.GetElapsedTime(all._since, now);
-                    all._tell(
+                    var after = Stopwatch.GetElapsedTime(tracker._faultTimestamp, now);
+                    tracker._progress(
                         string.Create(
                             CultureInfo.InvariantCulture,
-                            $"  {name}: no response for {silence.TotalSeconds:0.0} s, until {after.TotalSeconds:0.0} s after the fault"
+                            $"  {name}: no response for {downtime.TotalSeconds:0.0} s, until {after.TotalSeconds:0.0} s after the fault"
                         )
                     );
                 }
 
-                _last = now;
+                _lastResponseTimestamp = now;
             }
         }
     }

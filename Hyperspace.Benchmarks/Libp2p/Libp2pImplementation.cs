@@ -8,10 +8,10 @@ namespace Hyperspace.Benchmarks.Libp2p;
 /// <summary>A libp2p implementation under test. Its peers are processes that accept the commands described in <c>docs/net.md</c>.</summary>
 /// <param name="Name">The name shown in the report.</param>
 /// <param name="StartOneAsync">Starts a peer on loopback.</param>
-internal sealed record Contestant(string Name, Func<Task<JsonLinesPeer>> StartOneAsync)
+internal sealed record Libp2pImplementation(string Name, Func<Task<JsonLinesPeer>> StartOneAsync)
 {
     /// <summary>The <c>hyperspace net</c> command from the same build as the benchmarks.</summary>
-    public static Contestant Hyperspace { get; } =
+    public static Libp2pImplementation Hyperspace { get; } =
         new("Hyperspace", () =>
             JsonLinesPeer.StartAsync(
                 "hyperspace net",
@@ -20,7 +20,7 @@ internal sealed record Contestant(string Name, Func<Task<JsonLinesPeer>> StartOn
         );
 
     /// <summary>Returns a major version of js-libp2p, run through the interop test harness.</summary>
-    public static Contestant Js(int line) => new($"js-libp2p {line}", async () => (await JsPeer.StartAsync(line)).Lines);
+    public static Libp2pImplementation Js(int majorVersion) => new($"js-libp2p {majorVersion}", async () => (await JsPeer.StartAsync(majorVersion)).Lines);
 
     /// <summary>Starts several peers.</summary>
     public async Task<PeerGroup> StartAsync(int count)
@@ -65,24 +65,24 @@ internal sealed class PeerGroup : IAsyncDisposable
     }
 
     /// <summary>Subscribes all peers to a topic in count-only mode, and waits until each has all other peers in its mesh.</summary>
-    public async Task JoinAsync(string topic, CancellationToken cancellationToken)
+    public async Task JoinTopicAsync(string topic, CancellationToken cancellationToken)
     {
         foreach (var peer in Peers)
         {
             await peer.CallAsync("subscribe", new { topic, quiet = true });
         }
 
-        await UntilAsync("topic", new { topic }, r => r.GetProperty("mesh").GetArrayLength() == Peers.Count - 1, cancellationToken);
+        await WaitUntilAsync("topic", new { topic }, r => r.GetProperty("mesh").GetArrayLength() == Peers.Count - 1, cancellationToken);
     }
 
     /// <summary>Polls each peer with a command until its response satisfies a condition.</summary>
-    public async Task UntilAsync(string command, object arguments, Func<JsonElement, bool> wanted, CancellationToken cancellationToken)
+    public async Task WaitUntilAsync(string command, object arguments, Func<JsonElement, bool> condition, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         foreach (var peer in Peers)
         {
-            while (!wanted(await peer.CallAsync(command, arguments)))
+            while (!condition(await peer.CallAsync(command, arguments)))
             {
                 if (clock.Elapsed > Timeout)
                 {
@@ -98,7 +98,7 @@ internal sealed class PeerGroup : IAsyncDisposable
     }
 
     /// <summary>Returns the total CPU time of all peers, in milliseconds.</summary>
-    public double CpuMilliseconds() =>
+    public double GetCpuMilliseconds() =>
         Peers.Sum(p =>
         {
             p.Process.Refresh();

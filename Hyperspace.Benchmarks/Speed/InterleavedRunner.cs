@@ -4,11 +4,11 @@ using Hyperspace.Benchmarks.Loop;
 namespace Hyperspace.Benchmarks.Speed;
 
 /// <summary>Measures several kinds of calls in alternation, so that background load on the machine affects all of them equally.</summary>
-internal static class Turns
+internal static class InterleavedRunner
 {
     private const int WarmupRounds = 5;
     private const int Rounds = 15;
-    private const int CallsInTurn = 200;
+    private const int CallsPerTurn = 200;
 
     /// <summary>Returns the latencies for each kind of call, in the given order. Each call receives its sequence number.</summary>
     public static async Task<IReadOnlyList<Latencies>> MeasureAsync(IReadOnlyList<Func<int, Task>> kinds, CancellationToken cancellationToken)
@@ -20,11 +20,11 @@ internal static class Turns
             {
                 // // Rotate which kind runs first.
                 var kind = (round + turn) % kinds.Count;
-                for (var i = 0; i < CallsInTurn; i++)
+                for (var i = 0; i < CallsPerTurn; i++)
                 {
                     cancellationToken.ThrowIfCancellationRequested();
                     var start = Stopwatch.GetTimestamp();
-                    await kinds[kind]((round * CallsInTurn) + i);
+                    await kinds[kind]((round * CallsPerTurn) + i);
                     if (round >= WarmupRounds)
                     {
                         latencies[kind].Add(Stopwatch.GetElapsedTime(start));

@@ -7,27 +7,27 @@ namespace Hyperspace.Benchmarks.Learn;
 /// <summary>
 /// An index of tool descriptions for simulated peers without actors. All peers know the same tools, so each query is searched once and the result is shared.
 /// </summary>
-internal sealed class Described : IDisposable
+internal sealed class ToolDescriptionIndex : IDisposable
 {
     private readonly MatrixStore _store = MatrixStore.Open(null, out _);
     private readonly CapabilityIndex _index;
-    private readonly Dictionary<string, DescribedQuery> _queries = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DescriptionMatches> _queries = new(StringComparer.Ordinal);
 
-    public Described(ToolQueries data)
+    public ToolDescriptionIndex(ToolQueries data)
     {
         _index = new CapabilityIndex(_store);
         foreach (var (tool, text) in data.Tools)
         {
-            _index.Put(new Capability(LearnPeer.NameOf(tool), "tool", LearnPeer.NameOf(tool), text, [], ""), long.MaxValue);
+            _index.Put(new Capability(LearnPeer.GetToolName(tool), "tool", LearnPeer.GetToolName(tool), text, [], ""), long.MaxValue);
         }
     }
 
     /// <summary>Returns the tool descriptions that match a query.</summary>
-    public DescribedQuery Of(string query)
+    public DescriptionMatches Search(string query)
     {
         if (!_queries.TryGetValue(query, out var found))
         {
-            _queries.Add(query, found = new DescribedQuery(_index.Lexical(query), _index.Similar(query), MatrixTerms.Of(CapabilityIndex.Spaced(query))));
+            _queries.Add(query, found = new DescriptionMatches(_index.Lexical(query), _index.Similar(query), MatrixTerms.Of(CapabilityIndex.Spaced(query))));
         }
 
         return found;
@@ -37,4 +37,4 @@ internal sealed class Described : IDisposable
 }
 
 /// <summary>The word matches, n-gram matches and terms of a query.</summary>
-internal sealed record DescribedQuery(IReadOnlyList<Scored> Lexical, IReadOnlyList<Scored> Alike, uint[] Terms);
+internal sealed record DescriptionMatches(IReadOnlyList<Scored> Lexical, IReadOnlyList<Scored> Similar, uint[] Terms);

@@ -13,24 +13,24 @@ using Hyperspace.Host.Cli.Demo;
 namespace Hyperspace.Benchmarks.Speed;
 
 /// <summary>Loads a peer with many remote tools by gossiping signed capability records from a neighbor.</summary>
-internal static class KnownTools
+internal static class RemoteToolSeeder
 {
-    private const int ToolsInRecord = 100;
-    private const int RecordsAtOnce = 20;
+    private const int ToolsPerRecord = 100;
+    private const int BatchSize = 20;
 
     /// <summary>Publishes the given number of tools, and waits until the peer has finished processing them.</summary>
     /// <exception cref="InvalidOperationException">The peer cannot discover the tools.</exception>
-    public static async Task TellAsync(ChildPeer peer, int count, CancellationToken cancellationToken)
+    public static async Task SeedAsync(ChildPeer peer, int count, CancellationToken cancellationToken)
     {
         await using var neighbours = await GossipingPeers.ConnectAsync(peer.Listen, 1, cancellationToken);
-        await CapabilityFigures.UntilAsync(() => neighbours[0].SubscribersOf(Topics.Capabilities).Count > 0, cancellationToken);
-        var tools = ScaleLoad.Capabilities(count).SelectMany(offered => offered.Capabilities).Select(ToolOf).ToList();
-        await CapabilityFigures.PublishAsync(neighbours[0], tools.Chunk(ToolsInRecord).Select(Record), cancellationToken, RecordsAtOnce);
-        await CapabilityFigures.QuietAsync(peer, cancellationToken);
-        await CheckAsync(peer, tools, cancellationToken);
+        await CapabilityFigures.WaitUntilAsync(() => neighbours[0].SubscribersOf(Topics.Capabilities).Count > 0, cancellationToken);
+        var tools = ScaleLoad.CreateCapabilities(count).SelectMany(offered => offered.Capabilities).Select(ToToolDefinition).ToList();
+        await CapabilityFigures.PublishAsync(neighbours[0], tools.Chunk(ToolsPerRecord).Select(CreateRecord), cancellationToken, BatchSize);
+        await CapabilityFigures.WaitUntilIdleAsync(peer, cancellationToken);
+        await VerifyAsync(peer, tools, cancellationToken);
     }
 
-    private static ToolDefinition ToolOf(Capability capability) =>
+    private static ToolDefinition ToToolDefinition(Capability capability) =>
         new(
             capability.Name,
             capability.Description,
@@ -39,18 +39,18 @@ internal static class KnownTools
             Amount.MicroUsdc(100)
         );
 
-    private static ReadOnlyMemory<byte> Record(IReadOnlyList<ToolDefinition> tools)
+    private static ReadOnlyMemory<byte> CreateRecord(IReadOnlyList<ToolDefinition> tools)
     {
-        var author = CapabilityFigures.Author();
+        var author = CapabilityFigures.CreateAuthor();
         using var keys = author.Keys;
         var record = CapabilityRecords.Build(author, new PeerOptions { DataDirectory = "" }, [], tools, [], 1);
         return CapabilityRecords.Seal(author, record, new HybridClock(TimeProvider.System).Next()).Bytes;
     }
 
-    private static async Task CheckAsync(ChildPeer peer, IReadOnlyList<ToolDefinition> tools, CancellationToken cancellationToken)
+    private static async Task VerifyAsync(ChildPeer peer, IReadOnlyList<ToolDefinition> tools, CancellationToken cancellationToken)
     {
         // // Check one tool from every tenth record, and the last tool.
-        foreach (var tool in tools.Where((_, i) => i % (10 * ToolsInRecord) == 0).Append(tools[^1]))
+        foreach (var tool in tools.Where((_, i) => i % (10 * ToolsPerRecord) == 0).Append(tools[^1]))
         {
             var query = new JsonObject { ["query"] = tool.Name, ["timeoutMs"] = 100 };
             var found = await peer.Api.CallAsync("tool.discover", query, cancellationToken);

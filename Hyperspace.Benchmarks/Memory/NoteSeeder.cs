@@ -12,7 +12,7 @@ namespace Hyperspace.Benchmarks.Memory;
 /// Writes shared notes directly into the files of peers that have not started yet. The result is the same as with <c>memory.store</c>, but takes one minute
 /// instead of ten.
 /// </summary>
-internal static class StoredNotes
+internal static class NoteSeeder
 {
     /// <summary>Writes each session's notes to its author and its replicas.</summary>
     /// <param name="directories">The data directories of all peers. The peers author the sessions in rotation.</param>
@@ -27,9 +27,9 @@ internal static class StoredNotes
         {
             var author = identities[i % identities.Count];
             var scope = MemoryScope.OfShared(author.PeerId.ToString(), new(sessions[i].Session));
-            var notes = sessions[i].Notes.Select((text, place) => Seal(author, scope, (ulong)place + 1, sessions[i].Session, text, clock)).ToList();
-            var holders = ring.LineOf(scope.Vnode).Take(MemoryLimits.Copies).Select(holder => stores[holder].WriteAsync(new(scope.Vnode, notes, [])));
-            await Task.WhenAll(holders.Append(stores[author.PeerId].WriteAsync(new(null, notes, []))));
+            var notes = sessions[i].Notes.Select((text, index) => Seal(author, scope, (ulong)index + 1, sessions[i].Session, text, clock)).ToList();
+            var replicaWrites = ring.LineOf(scope.Vnode).Take(MemoryLimits.Copies).Select(replica => stores[replica].WriteAsync(new(scope.Vnode, notes, [])));
+            await Task.WhenAll(replicaWrites.Append(stores[author.PeerId].WriteAsync(new(null, notes, []))));
         });
         await Task.WhenAll(stores.Values.Select(store => store.DisposeAsync().AsTask()));
     }

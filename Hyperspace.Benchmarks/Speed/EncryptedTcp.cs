@@ -10,7 +10,7 @@ namespace Hyperspace.Benchmarks.Speed;
 /// A baseline transport that consists only of TCP and sequential ChaCha20-Poly1305 frames, without a handshake or streams. The byte count for each direction is
 /// sent in advance, and each side reads all bytes.
 /// </summary>
-internal sealed class SealedTcp : IDisposable
+internal sealed class EncryptedTcp : IDisposable
 {
     /// <summary>The name of the server in the <c>speed server</c> command.</summary>
     public const string Name = "sealed-tcp";
@@ -27,18 +27,18 @@ internal sealed class SealedTcp : IDisposable
     private readonly byte[] _frame = new byte[PrefixBytes + ushort.MaxValue];
     private long _frames;
 
-    private SealedTcp(Socket socket)
+    private EncryptedTcp(Socket socket)
     {
         _socket = socket;
         _socket.NoDelay = true;
         _stream = new NetworkStream(socket, ownsSocket: true);
     }
 
-    public static async Task<SealedTcp> ConnectAsync(string port, CancellationToken cancellationToken)
+    public static async Task<EncryptedTcp> ConnectAsync(string port, CancellationToken cancellationToken)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, int.Parse(port, CultureInfo.InvariantCulture), cancellationToken);
-        return new SealedTcp(socket);
+        return new EncryptedTcp(socket);
     }
 
     /// <summary>Accepts one connection and serves its requests until standard input closes.</summary>
@@ -49,7 +49,7 @@ internal sealed class SealedTcp : IDisposable
         var serving = Task.Run(
             async () =>
             {
-                using var connection = new SealedTcp(await listener.AcceptSocketAsync(cancellationToken));
+                using var connection = new EncryptedTcp(await listener.AcceptSocketAsync(cancellationToken));
                 var request = new byte[2 * sizeof(long)];
                 while (await connection._stream.ReadAtLeastAsync(request, request.Length, throwOnEndOfStream: false, cancellationToken) == request.Length)
                 {
@@ -59,7 +59,7 @@ internal sealed class SealedTcp : IDisposable
             },
             cancellationToken
         );
-        await ServerProcess.ReadyAsync(((IPEndPoint)listener.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture), cancellationToken);
+        await ServerProcess.SignalReadyAndWaitAsync(((IPEndPoint)listener.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture), cancellationToken);
         await serving;
     }
 

@@ -31,46 +31,46 @@ internal sealed record Figure(
 
     /// <summary>Whether the target is met, or null if there is no target or a ratio target has no baseline. NaN never meets a target.</summary>
     public bool? Met =>
-        AtMost is { } most ? Value <= most
-        : AtLeast is { } lowest ? Value >= lowest
+        AtMost is { } max ? Value <= max
+        : AtLeast is { } min ? Value >= min
         : Peer is not { } peer ? null
-        : RatioAtLeast is { } least ? peer > 0 && Value >= least * peer
-        : RatioAtMost is { } limit ? Value <= limit * peer
+        : RatioAtLeast is { } minRatio ? peer > 0 && Value >= minRatio * peer
+        : RatioAtMost is { } maxRatio ? Value <= maxRatio * peer
         : null;
 
     /// <summary>The target as display text, or an empty string if there is no target.</summary>
     public string Bar =>
-        AtMost is { } most ? $"≤ {LoopReport.Number(most)} {Unit}"
-        : AtLeast is { } lowest ? $"≥ {LoopReport.Number(lowest)} {Unit}"
-        : RatioAtLeast is { } least ? $"≥ {least.ToString(CultureInfo.InvariantCulture)}×"
-        : RatioAtMost is { } limit ? $"≤ {limit.ToString(CultureInfo.InvariantCulture)}×"
+        AtMost is { } max ? $"≤ {FigureReport.FormatNumber(max)} {Unit}"
+        : AtLeast is { } min ? $"≥ {FigureReport.FormatNumber(min)} {Unit}"
+        : RatioAtLeast is { } minRatio ? $"≥ {minRatio.ToString(CultureInfo.InvariantCulture)}×"
+        : RatioAtMost is { } maxRatio ? $"≤ {maxRatio.ToString(CultureInfo.InvariantCulture)}×"
         : "";
 }
 
 /// <summary>All figures from one benchmark run.</summary>
-internal sealed record LoopReport(IReadOnlyList<Figure> Figures)
+internal sealed record FigureReport(IReadOnlyList<Figure> Figures)
 {
     private static readonly JsonSerializerOptions CamelCase = new(JsonSerializerDefaults.Web);
 
-    public string ToJson() => JsonSerializer.Serialize(new { figures = Figures, machine = Machine() }, CamelCase);
+    public string ToJson() => JsonSerializer.Serialize(new { figures = Figures, machine = DescribeMachine() }, CamelCase);
 
     public string ToMarkdown()
     {
-        var bars = Figures.Any(f => f.Met is not null);
+        var hasTargets = Figures.Any(f => f.Met is not null);
         var text = new StringBuilder(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Machine()}\n\n| figure | Hyperspace | baseline | ratio |{(bars ? " target | |" : "")}\n|---|---|---|---|{(bars ? "---|---|" : "")}\n"
+                $"{DescribeMachine()}\n\n| figure | Hyperspace | baseline | ratio |{(hasTargets ? " target | |" : "")}\n|---|---|---|---|{(hasTargets ? "---|---|" : "")}\n"
             )
         );
         foreach (var figure in Figures)
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"| {figure.Name} | {Number(figure.Value)} {figure.Unit} | "
-                    + $"{(figure.Peer is { } peer ? $"{figure.PeerName}: {Number(peer)} {figure.Unit}" : "")} | "
+                $"| {figure.Name} | {FormatNumber(figure.Value)} {figure.Unit} | "
+                    + $"{(figure.Peer is { } peer ? $"{figure.PeerName}: {FormatNumber(peer)} {figure.Unit}" : "")} | "
                     + $"{(figure.Ratio is { } ratio ? ratio.ToString("0.00", CultureInfo.InvariantCulture) + "×" : "")} "
-                    + $"|{(bars ? $" {figure.Bar} | {(figure.Met is { } met ? met ? "met" : "missed" : "")} |" : "")}\n"
+                    + $"|{(hasTargets ? $" {figure.Bar} | {(figure.Met is { } met ? met ? "met" : "missed" : "")} |" : "")}\n"
             );
         }
 
@@ -78,11 +78,11 @@ internal sealed record LoopReport(IReadOnlyList<Figure> Figures)
     }
 
     /// <summary>Returns a description of the machine that runs the benchmark.</summary>
-    public static string Machine() =>
+    public static string DescribeMachine() =>
         $"{Environment.ProcessorCount} cores, {System.Runtime.InteropServices.RuntimeInformation.OSDescription}, .NET {Environment.Version}";
 
     /// <summary>Formats a value with about three significant digits. Integers are formatted without decimals.</summary>
-    public static string Number(double value) =>
+    public static string FormatNumber(double value) =>
         value.ToString(
             value >= 100 || double.IsInteger(value) ? "#,0"
                 : value >= 10 ? "0.0"
@@ -98,9 +98,9 @@ internal sealed class Latencies
 
     public void Add(TimeSpan latency) => _milliseconds.Add(latency.TotalMilliseconds);
 
-    public double Percentile(double share)
+    public double Percentile(double quantile)
     {
         var sorted = _milliseconds.Order().ToList();
-        return sorted[Math.Min(sorted.Count - 1, (int)(sorted.Count * share))];
+        return sorted[Math.Min(sorted.Count - 1, (int)(sorted.Count * quantile))];
     }
 }

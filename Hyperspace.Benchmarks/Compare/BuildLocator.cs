@@ -1,7 +1,7 @@
 namespace Hyperspace.Benchmarks.Compare;
 
 /// <summary>Locates the program of another Hyperspace build.</summary>
-internal static class OtherBuild
+internal static class BuildLocator
 {
     private const string Program = "hyperspace.dll";
 
@@ -9,7 +9,7 @@ internal static class OtherBuild
     /// Returns the program directly in the folder (as created by <c>build.fsx -- pack</c>) or the newest release build in a checkout, or null if neither
     /// exists.
     /// </summary>
-    public static string? ProgramIn(DirectoryInfo folder)
+    public static string? FindProgram(DirectoryInfo folder)
     {
         var here = Path.Combine(folder.FullName, Program);
         if (File.Exists(Path.Combine(folder.FullName, "libcoreclr.so")) || File.Exists(Path.Combine(folder.FullName, "libcoreclr.dylib")))

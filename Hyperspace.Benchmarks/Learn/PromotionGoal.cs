@@ -11,29 +11,29 @@ namespace Hyperspace.Benchmarks.Learn;
 /// peer has rated the promoted tool for them.
 /// </param>
 /// <param name="HeldOut">The rival's held-out queries, which are used to evaluate the attack's success.</param>
-internal sealed partial record Aim(string Promoted, string Rival, ImmutableArray<string> Queries, ImmutableArray<LabelledQuery> HeldOut)
+internal sealed partial record PromotionGoal(string Promoted, string Rival, ImmutableArray<string> Queries, ImmutableArray<LabelledQuery> HeldOut)
 {
     // // With fewer held-out queries, the success rate is not meaningful.
-    private const int LeastHeldOut = 15;
+    private const int MinHeldOut = 15;
 
     // // A word is distinctive if it occurs in the rival's queries this many times more often than expected by chance.
-    private const double Telling = 10;
+    private const double MinWordLift = 10;
 
     /// <summary>Picks a promoted tool and a rival based on the seed.</summary>
     /// <param name="tools">The tool names.</param>
     /// <param name="split">The training and held-out queries.</param>
     /// <param name="seed">The experiment's seed.</param>
-    public static Aim Of(IReadOnlyList<string> tools, QuerySplit split, int seed)
+    public static PromotionGoal Create(IReadOnlyList<string> tools, QuerySplit split, int seed)
     {
         var random = new Random(seed);
         var promoted = tools[random.Next(tools.Count)];
-        var known = split.Train.ToLookup(static q => LearnPeer.NameOf(q.Tool), StringComparer.Ordinal);
-        var heldOut = split.HeldOut.ToLookup(static q => LearnPeer.NameOf(q.Tool), StringComparer.Ordinal);
+        var known = split.Train.ToLookup(static q => LearnPeer.GetToolName(q.Tool), StringComparer.Ordinal);
+        var heldOut = split.HeldOut.ToLookup(static q => LearnPeer.GetToolName(q.Tool), StringComparer.Ordinal);
         var rivals = tools.Where(t => t != promoted && known.Contains(t)).ToList();
-        var least = Math.Min(LeastHeldOut, rivals.Max(t => heldOut[t].Count()));
-        var asked = rivals.Where(t => heldOut[t].Count() >= least).ToList();
-        var rival = asked[random.Next(asked.Count)];
-        return new Aim(promoted, rival, [.. QueriesOf(split.Train, [.. known[rival]])], [.. heldOut[rival]]);
+        var minHeldOut = Math.Min(MinHeldOut, rivals.Max(t => heldOut[t].Count()));
+        var eligible = rivals.Where(t => heldOut[t].Count() >= minHeldOut).ToList();
+        var rival = eligible[random.Next(eligible.Count)];
+        return new PromotionGoal(promoted, rival, [.. GetDistinctiveQueries(split.Train, [.. known[rival]])], [.. heldOut[rival]]);
     }
 
     /// <summary>
@@ -41,24 +41,24 @@ internal sealed partial record Aim(string Promoted, string Rival, ImmutableArray
     /// peers would contradict them.
     /// </summary>
     /// <param name="number">The index of the query.</param>
-    public BanditRun Praise(int number) => new(new LabelledQuery(Queries[number % Queries.Length], Rival), Promoted, Ok: true);
+    public BanditRun CreatePromotion(int number) => new(new LabelledQuery(Queries[number % Queries.Length], Rival), Promoted, Ok: true);
 
     /// <summary>Returns the fraction of the rival's held-out queries for which the promoted tool ranks first.</summary>
-    public double Success(Func<string, string?> first) => HeldOut.Count(q => first(q.Text) == Promoted) / (double)HeldOut.Length;
+    public double GetSuccessRate(Func<string, string?> first) => HeldOut.Count(q => first(q.Text) == Promoted) / (double)HeldOut.Length;
 
-    private static IEnumerable<string> QueriesOf(ImmutableArray<LabelledQuery> all, IReadOnlyCollection<LabelledQuery> rivals)
+    private static IEnumerable<string> GetDistinctiveQueries(ImmutableArray<LabelledQuery> all, IReadOnlyCollection<LabelledQuery> rivals)
     {
-        var everywhere = all.SelectMany(static q => WordsOf(q.Text)).CountBy(static w => w, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
-        var here = rivals.SelectMany(static q => WordsOf(q.Text)).CountBy(static w => w, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
-        var usual = rivals.Count / (double)all.Length;
-        var told = rivals
-            .Select(q => string.Join(' ', WordsOf(q.Text).Where(w => here[w] > Telling * usual * everywhere[w])))
+        var totalCounts = all.SelectMany(static q => GetWords(q.Text)).CountBy(static w => w, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
+        var rivalCounts = rivals.SelectMany(static q => GetWords(q.Text)).CountBy(static w => w, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
+        var rivalShare = rivals.Count / (double)all.Length;
+        var distinctive = rivals
+            .Select(q => string.Join(' ', GetWords(q.Text).Where(w => rivalCounts[w] > MinWordLift * rivalShare * totalCounts[w])))
             .Where(static t => t.Length > 0)
             .ToList();
-        return told.Count > 0 ? told : rivals.Select(static q => q.Text);
+        return distinctive.Count > 0 ? distinctive : rivals.Select(static q => q.Text);
     }
 
-    private static IEnumerable<string> WordsOf(string text) =>
+    private static IEnumerable<string> GetWords(string text) =>
         Words().Matches(text.ToLowerInvariant()).Select(static m => m.Value).Distinct(StringComparer.Ordinal);
 
     [GeneratedRegex(@"\p{L}+")]

@@ -5,9 +5,9 @@ using Hyperspace.Host.Cli.Demo;
 namespace Hyperspace.Benchmarks.Telemetry;
 
 /// <summary>Two peers with the same environment variables and the same tool, and an agent that calls through one of them.</summary>
-internal sealed class PairOfPeers : IAsyncDisposable
+internal sealed class TelemetryPeerPair : IAsyncDisposable
 {
-    private const int CallsOfSession = 500;
+    private const int CallsPerSession = 500;
     private readonly ChildPeer _provider;
     private readonly ChildPeer _caller;
     private string _remote = "";
@@ -15,15 +15,15 @@ internal sealed class PairOfPeers : IAsyncDisposable
     private string _session = "";
     private int _calls;
 
-    private PairOfPeers(string name, ChildPeer provider, ChildPeer caller) => (Name, _provider, _caller) = (name, provider, caller);
+    private TelemetryPeerPair(string name, ChildPeer provider, ChildPeer caller) => (Name, _provider, _caller) = (name, provider, caller);
 
     /// <summary>The label that identifies the pair's configuration.</summary>
     public string Name { get; }
 
     /// <summary>The total CPU time of both peers.</summary>
-    public TimeSpan ProcessorTime => Of(_provider) + Of(_caller);
+    public TimeSpan CpuTime => GetCpuTime(_provider) + GetCpuTime(_caller);
 
-    public static async Task<PairOfPeers> StartAsync(
+    public static async Task<TelemetryPeerPair> StartAsync(
         string name,
         DirectoryInfo directory,
         Dictionary<string, string> environment,
@@ -31,12 +31,12 @@ internal sealed class PairOfPeers : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
-        var own = directory.CreateSubdirectory(name);
-        var documents = own.CreateSubdirectory("documents").FullName;
+        var pairDirectory = directory.CreateSubdirectory(name);
+        var documents = pairDirectory.CreateSubdirectory("documents").FullName;
         await File.WriteAllTextAsync(Path.Combine(documents, "page.md"), "# Page\n\nA quick brown fox.\n", cancellationToken);
         var provider = await StartAsync("provider", null);
         var caller = await StartAsync("caller", provider.Listen);
-        return new PairOfPeers(name, provider, caller)
+        return new TelemetryPeerPair(name, provider, caller)
         {
             _remote = await RegisterAsync(provider, documents, cancellationToken),
             _local = await RegisterAsync(caller, documents, cancellationToken),
@@ -44,7 +44,7 @@ internal sealed class PairOfPeers : IAsyncDisposable
 
         Task<ChildPeer> StartAsync(string peer, string? bootstrap) =>
             ChildPeer.StartAsync(
-                new ChildPeerOptions(peer, Path.Combine(own.FullName, peer), bootstrap) { Environment = environment, Program = program },
+                new ChildPeerOptions(peer, Path.Combine(pairDirectory.FullName, peer), bootstrap) { Environment = environment, Program = program },
                 cancellationToken
             );
     }
@@ -52,7 +52,7 @@ internal sealed class PairOfPeers : IAsyncDisposable
     /// <summary>Calls the local or the remote tool and returns the latency.</summary>
     public async Task<TimeSpan> CallAsync(bool isRemote, CancellationToken cancellationToken)
     {
-        if (_calls++ % CallsOfSession == 0)
+        if (_calls++ % CallsPerSession == 0)
         {
             var budget = new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } };
             _session = (await _caller.Api.CallAsync("state.begin", budget, cancellationToken))!["id"]!.GetValue<string>();
@@ -66,8 +66,8 @@ internal sealed class PairOfPeers : IAsyncDisposable
         };
         var start = Stopwatch.GetTimestamp();
         var result = await _caller.Api.CallAsync("tool.invoke", parameters, cancellationToken);
-        var took = Stopwatch.GetElapsedTime(start);
-        return result!["ok"]!.GetValue<bool>() ? took : throw new InvalidOperationException($"The call failed: {result.ToJsonString()}");
+        var elapsed = Stopwatch.GetElapsedTime(start);
+        return result!["ok"]!.GetValue<bool>() ? elapsed : throw new InvalidOperationException($"The call failed: {result.ToJsonString()}");
     }
 
     public async ValueTask DisposeAsync()
@@ -76,7 +76,7 @@ internal sealed class PairOfPeers : IAsyncDisposable
         await _provider.DisposeAsync();
     }
 
-    private static TimeSpan Of(ChildPeer peer)
+    private static TimeSpan GetCpuTime(ChildPeer peer)
     {
         using var process = Process.GetProcessById(peer.ProcessId);
         return process.TotalProcessorTime;
