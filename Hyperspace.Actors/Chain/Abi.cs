@@ -16,23 +16,23 @@ internal static class Abi
     /// <summary>Encodes a call as the selector of a function, such as <c>transfer(address,uint256)</c>, followed by its arguments.</summary>
     /// <exception cref="ArgumentException">The number or types of the arguments do not match the signature.</exception>
     /// <exception cref="AbiEncodingException">A number is out of range for its type.</exception>
-    public static byte[] Call(string signature, params object[] arguments) =>
-        [.. Selector(signature), .. Encode(signature[(signature.IndexOf('(', StringComparison.Ordinal) + 1)..^1], arguments)];
+    public static byte[] EncodeCall(string signature, params object[] arguments) =>
+        [.. GetSelector(signature), .. Encode(signature[(signature.IndexOf('(', StringComparison.Ordinal) + 1)..^1], arguments)];
 
     /// <summary>Returns a function's selector: the first 4 bytes of the hash of its signature.</summary>
-    public static byte[] Selector(string signature) => Keccak256.Hash(Encoding.ASCII.GetBytes(signature))[..4];
+    public static byte[] GetSelector(string signature) => Keccak256.Hash(Encoding.ASCII.GetBytes(signature))[..4];
 
     /// <summary>Encodes arguments without a selector, as required for constructor arguments. The types are a list such as <c>address,uint256</c>.</summary>
     public static byte[] Encode(string types, params object[] arguments)
     {
         var names = types.Split(',', StringSplitOptions.RemoveEmptyEntries);
         return names.Length == arguments.Length
-            ? new ParametersEncoder().EncodeAbiTypes([.. names.Select(ABIType.CreateABIType)], [.. names.Zip(arguments, Checked)])
+            ? new ParametersEncoder().EncodeAbiTypes([.. names.Select(ABIType.CreateABIType)], [.. names.Zip(arguments, ValidateArgument)])
             : throw new ArgumentException($"({types}) requires {names.Length} arguments, but got {arguments.Length}.", nameof(arguments));
     }
 
     // Check lengths here, because Nethereum silently pads a short address or bytes32. Nethereum validates numbers itself.
-    private static object Checked(string type, object argument) =>
+    private static object ValidateArgument(string type, object argument) =>
         (type, argument) switch
         {
             ("address", byte[] { Length: Secp256k1.AddressSize } address) => Hex.Of(address),
@@ -43,34 +43,34 @@ internal static class Abi
 }
 
 /// <summary>Reads the 32-byte words of a contract's return data. Throws <see cref="FormatException"/> if padding is nonzero or a word is missing.</summary>
-internal readonly ref struct AbiWords(ReadOnlySpan<byte> answer)
+internal readonly ref struct AbiWords(ReadOnlySpan<byte> returnData)
 {
-    private readonly ReadOnlySpan<byte> _answer = answer;
+    private readonly ReadOnlySpan<byte> _returnData = returnData;
 
-    public ReadOnlySpan<byte> Address(int index) => Padded(index, Secp256k1.AddressSize);
+    public ReadOnlySpan<byte> Address(int index) => ReadWord(index, Secp256k1.AddressSize);
 
-    public BigInteger UInt256(int index) => new(Padded(index, 32), isUnsigned: true, isBigEndian: true);
+    public BigInteger UInt256(int index) => new(ReadWord(index, 32), isUnsigned: true, isBigEndian: true);
 
-    public UInt128 UInt128(int index) => BinaryPrimitives.ReadUInt128BigEndian(Padded(index, 16));
+    public UInt128 UInt128(int index) => BinaryPrimitives.ReadUInt128BigEndian(ReadWord(index, 16));
 
-    public ulong UInt64(int index) => BinaryPrimitives.ReadUInt64BigEndian(Padded(index, 8));
+    public ulong UInt64(int index) => BinaryPrimitives.ReadUInt64BigEndian(ReadWord(index, 8));
 
     public bool Bool(int index) =>
-        Padded(index, 1)[0] switch
+        ReadWord(index, 1)[0] switch
         {
             0 => false,
             1 => true,
             _ => throw new FormatException("The contract returned a bool that is neither 0 nor 1."),
         };
 
-    private ReadOnlySpan<byte> Padded(int index, int size)
+    private ReadOnlySpan<byte> ReadWord(int index, int size)
     {
-        if (_answer.Length < 32 * (index + 1))
+        if (_returnData.Length < 32 * (index + 1))
         {
-            throw new FormatException($"The contract returned only {_answer.Length} bytes, fewer than expected. Check the contract address.");
+            throw new FormatException($"The contract returned only {_returnData.Length} bytes, fewer than expected. Check the contract address.");
         }
 
-        var word = _answer.Slice(32 * index, 32);
+        var word = _returnData.Slice(32 * index, 32);
         return word[..(32 - size)].ContainsAnyExcept((byte)0)
             ? throw new FormatException("The contract returned a value that is too large.")
             : word[(32 - size)..];

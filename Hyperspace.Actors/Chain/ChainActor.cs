@@ -16,24 +16,24 @@ namespace Hyperspace.Actors.Chain;
 /// </summary>
 internal sealed class ChainActor : JournaledActor, IWithTimers
 {
-    private const int MaxWaiting = 1000;
-    private static readonly TimeSpan MaxAwait = TimeSpan.FromHours(1);
-    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(30);
+    private const int MaxWaiters = 1000;
+    private static readonly TimeSpan MaxAwaitTimeout = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RoundTimeout = TimeSpan.FromMinutes(2);
 
     private readonly IChains _chains;
     private readonly IEvmNodes _nodes;
     private readonly IWallet _wallet;
-    private readonly ChainTimes _times;
+    private readonly ChainPollingOptions _times;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _stopped = new();
     private readonly HashSet<ulong> _busy = [];
     private readonly Dictionary<ulong, int> _failures = [];
-    private readonly Dictionary<long, Waiting> _waiting = [];
+    private readonly Dictionary<long, Waiter> _waiting = [];
     private long _lastWaiting;
     private ChainState _state = new();
 
-    public ChainActor(IChains chains, IEvmNodes nodes, IWallet wallet, ChainTimes times, TimeProvider time)
+    public ChainActor(IChains chains, IEvmNodes nodes, IWallet wallet, ChainPollingOptions times, TimeProvider time)
         : base("chain-transactions", Journals.Payments)
     {
         _chains = chains;
@@ -41,13 +41,13 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         _wallet = wallet;
         _times = times;
         _time = time;
-        Recover<IChainEvent>(happened => _state = _state.Apply(happened));
+        Recover<IChainEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ => Resume());
         Command<ChainCommands.Submit>(OnSubmit);
-        Command<ChainCommands.Get>(get => Sender.Tell((object?)_state.Find(get.IntentId)?.View() ?? Unknown(get.IntentId)));
+        Command<ChainCommands.Get>(get => Sender.Tell((object?)_state.Find(get.IntentId)?.ToView() ?? IntentNotFound(get.IntentId)));
         Command<ChainCommands.Await>(OnAwait);
-        Command<GiveUp>(OnGiveUp);
-        Command<CheckChain>(look => StartRound(look.ChainId));
+        Command<AwaitTimedOut>(OnAwaitTimedOut);
+        Command<CheckChain>(check => StartRound(check.ChainId));
         Command<ChainChecked>(OnChainChecked);
         Command<Sent>(OnSent);
         Command<RoundFailed>(OnRoundFailed);
@@ -63,7 +63,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         _stopped.Dispose();
         foreach (var waiting in _waiting.Values)
         {
-            waiting.ReplyTo.Tell(_state.Find(waiting.IntentId)!.View());
+            waiting.ReplyTo.Tell(_state.Find(waiting.IntentId)!.ToView());
         }
 
         base.PostStop();
@@ -76,7 +76,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         // The decision was not persisted, so the next round decides again.
         foreach (var chainId in _busy)
         {
-            Schedule(chainId, MaxDelay);
+            Schedule(chainId, MaxBackoff);
         }
 
         _busy.Clear();
@@ -84,18 +84,18 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
 
     private void OnSubmit(ChainCommands.Submit submit)
     {
-        var (happened, refusal) = _state.Decide(submit, _chains, _time.GetUtcNow());
-        if (happened is null)
+        var (evt, refusal) = _state.Decide(submit, _chains, _time.GetUtcNow());
+        if (evt is null)
         {
-            Sender.Tell((object?)refusal ?? _state.Find(submit.IntentId)!.View());
+            Sender.Tell((object?)refusal ?? _state.Find(submit.IntentId)!.ToView());
             return;
         }
 
-        Persist(happened, submitted =>
+        Persist(evt, submitted =>
         {
             _state = _state.Apply(submitted);
             FaultPoints.Hit("chain.submitted");
-            Sender.Tell(_state.Find(submitted.IntentId)!.View());
+            Sender.Tell(_state.Find(submitted.IntentId)!.ToView());
             StartRound(submitted.ChainId);
         });
     }
@@ -104,33 +104,33 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     {
         if (_state.Find(wait.IntentId) is not { } intent)
         {
-            Sender.Tell(Unknown(wait.IntentId));
+            Sender.Tell(IntentNotFound(wait.IntentId));
         }
-        else if (wait.Timeout <= TimeSpan.Zero || wait.Timeout > MaxAwait)
+        else if (wait.Timeout <= TimeSpan.Zero || wait.Timeout > MaxAwaitTimeout)
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"The transaction wait timeout must be greater than zero and at most {MaxAwait.TotalMinutes} minutes."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"The transaction wait timeout must be greater than zero and at most {MaxAwaitTimeout.TotalMinutes} minutes."));
         }
         else if (intent.IsFinal)
         {
-            Sender.Tell(intent.View());
+            Sender.Tell(intent.ToView());
         }
-        else if (_waiting.Count >= MaxWaiting)
+        else if (_waiting.Count >= MaxWaiters)
         {
             Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many callers are waiting for transactions. Try again later."));
         }
         else
         {
             var id = ++_lastWaiting;
-            _waiting[id] = new Waiting(wait.IntentId, Sender);
-            Timers.StartSingleTimer(id, new GiveUp(id), wait.Timeout);
+            _waiting[id] = new Waiter(wait.IntentId, Sender);
+            Timers.StartSingleTimer(id, new AwaitTimedOut(id), wait.Timeout);
         }
     }
 
-    private void OnGiveUp(GiveUp up)
+    private void OnAwaitTimedOut(AwaitTimedOut timedOut)
     {
-        if (_waiting.Remove(up.Id, out var waiting))
+        if (_waiting.Remove(timedOut.Id, out var waiting))
         {
-            waiting.ReplyTo.Tell(_state.Find(waiting.IntentId)!.View());
+            waiting.ReplyTo.Tell(_state.Find(waiting.IntentId)!.ToView());
         }
     }
 
@@ -138,7 +138,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     {
         foreach (var chainId in _state.Open.Select(id => _state.Intents[id].TransactionRequest.ChainId).Distinct())
         {
-            if (_nodes.NodeOf(chainId) is null)
+            if (_nodes.FindNode(chainId) is null)
             {
                 Log.Warning("Chain {0} has pending transactions but is no longer configured. They will resume when the chain is configured again.", chainId);
             }
@@ -149,27 +149,27 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
 
     private void StartRound(ulong chainId)
     {
-        if (_busy.Contains(chainId) || _state.Ask(chainId) is not { } questions || _nodes.NodeOf(chainId) is not { } node)
+        if (_busy.Contains(chainId) || _state.CreateQuery(chainId) is not { } query || _nodes.FindNode(chainId) is not { } node)
         {
             return;
         }
 
         _busy.Add(chainId);
         Timers.Cancel(chainId);
-        QueryAsync(node, questions).PipeTo(Self, failure: e => new RoundFailed(chainId, e));
+        QueryAsync(node, query).PipeTo(Self, failure: e => new RoundFailed(chainId, e));
     }
 
-    private async Task<ChainChecked> QueryAsync(IEvmNode node, ChainQuery questions)
+    private async Task<ChainChecked> QueryAsync(IEvmNode node, ChainQuery query)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
         timeout.CancelAfter(RoundTimeout);
-        return new ChainChecked(questions, await ChainQueries.AskAsync(node, _wallet.Address, questions, timeout.Token));
+        return new ChainChecked(query, await ChainQueries.ExecuteAsync(node, _wallet.Address, query, timeout.Token));
     }
 
-    private void OnChainChecked(ChainChecked looked)
+    private void OnChainChecked(ChainChecked result)
     {
-        var chainId = looked.Questions.ChainId;
-        var decision = _state.Decide(looked.Questions, looked.Answers, _chains.Find(chainId)!.Options, _wallet, _times, _time.GetUtcNow());
+        var chainId = result.Query.ChainId;
+        var decision = _state.Decide(result.Query, result.Result, _chains.Find(chainId)!.Options, _wallet, _times, _time.GetUtcNow());
         _state = decision.State;
         _failures.Remove(chainId);
         if (decision.Events.Count == 0)
@@ -178,13 +178,13 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             return;
         }
 
-        void Happen(IChainEvent happened)
+        void ApplyEvent(IChainEvent evt)
         {
-            _state = _state.Apply(happened);
-            AnswerWaiting(happened.IntentId);
+            _state = _state.Apply(evt);
+            ReplyToWaiters(evt.IntentId);
         }
 
-        PersistAllFor(ActorRefs.Nobody, decision.Events, Happen, () =>
+        PersistAllFor(ActorRefs.Nobody, decision.Events, ApplyEvent, () =>
         {
             FaultPoints.Hit("chain.decided");
             Send(chainId, decision);
@@ -194,10 +194,10 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     private void Send(ulong chainId, ChainDecision decision)
     {
         var transactions = decision.Send.Select(id => (id, _state.Intents[id].Signed[^1].Raw)).ToList();
-        SendAsync(_nodes.NodeOf(chainId)!, chainId, transactions, decision.Events.Count > 0).PipeTo(Self, failure: e => new RoundFailed(chainId, e));
+        SendAsync(_nodes.FindNode(chainId)!, chainId, transactions, decision.Events.Count > 0).PipeTo(Self, failure: e => new RoundFailed(chainId, e));
     }
 
-    private async Task<Sent> SendAsync(IEvmNode node, ulong chainId, IReadOnlyList<(string Id, ReadOnlyMemory<byte> Raw)> transactions, bool goOn)
+    private async Task<Sent> SendAsync(IEvmNode node, ulong chainId, IReadOnlyList<(string Id, ReadOnlyMemory<byte> Raw)> transactions, bool continueImmediately)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
         timeout.CancelAfter(RoundTimeout);
@@ -209,7 +209,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             {
                 await node.SendRawTransactionAsync(raw, timeout.Token);
             }
-            catch (EvmRpcException e) when (IsThereAlready(e))
+            catch (EvmRpcException e) when (IsAlreadyKnown(e))
             {
                 // The next poll determines the transaction's outcome.
             }
@@ -222,14 +222,14 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             FaultPoints.Hit("chain.sent");
         }
 
-        return new Sent(chainId, sent, goOn);
+        return new Sent(chainId, sent, continueImmediately);
     }
 
     private void OnSent(Sent sent)
     {
         foreach (var (id, problem) in sent.Transactions)
         {
-            _state = _state.Sent(id, _time.GetUtcNow(), problem);
+            _state = _state.MarkSent(id, _time.GetUtcNow(), problem);
             if (problem is not null)
             {
                 Log.Warning("Failed to send the transaction for intent {0}; will retry: {1}", id, problem);
@@ -243,7 +243,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
         else
         {
-            Schedule(sent.ChainId, _times.Interval);
+            Schedule(sent.ChainId, _times.PollInterval);
         }
     }
 
@@ -256,26 +256,26 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
 
         var problem = failed.Cause is IOException ? failed.Cause.Message : "The chain could not be queried. See the log for details.";
-        _state = _state.WithProblem(failed.ChainId, problem);
+        _state = _state.WithError(failed.ChainId, problem);
         var failures = _failures[failed.ChainId] = _failures.GetValueOrDefault(failed.ChainId) + 1;
         if (failures == 1)
         {
             Log.Warning("{0} Pending transactions will be retried.", problem);
         }
 
-        var delay = _times.Interval * Math.Pow(2, Math.Min(failures, 10));
-        Schedule(failed.ChainId, delay < MaxDelay ? delay : MaxDelay);
+        var delay = _times.PollInterval * Math.Pow(2, Math.Min(failures, 10));
+        Schedule(failed.ChainId, delay < MaxBackoff ? delay : MaxBackoff);
     }
 
     private void Schedule(ulong chainId, TimeSpan delay)
     {
-        if (_state.Ask(chainId) is not null)
+        if (_state.CreateQuery(chainId) is not null)
         {
             Timers.StartSingleTimer(chainId, new CheckChain(chainId), delay);
         }
     }
 
-    private void AnswerWaiting(string intentId)
+    private void ReplyToWaiters(string intentId)
     {
         if (_state.Find(intentId) is not { IsFinal: true } intent)
         {
@@ -286,25 +286,25 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         {
             _waiting.Remove(id);
             Timers.Cancel(id);
-            waiting.ReplyTo.Tell(intent.View());
+            waiting.ReplyTo.Tell(intent.ToView());
         }
     }
 
     // The error messages that nodes return for a transaction that is already in the mempool or was already mined.
-    private static bool IsThereAlready(EvmRpcException e) =>
-        ((string[])["already known", "known transaction", "already imported", "already in mempool", "nonce too low"]).Any(said =>
-            e.Message.Contains(said, StringComparison.OrdinalIgnoreCase)
+    private static bool IsAlreadyKnown(EvmRpcException e) =>
+        ((string[])["already known", "known transaction", "already imported", "already in mempool", "nonce too low"]).Any(fragment =>
+            e.Message.Contains(fragment, StringComparison.OrdinalIgnoreCase)
         );
 
-    private static Refusal Unknown(string intentId) => new(ErrorCodes.NotFound, $"No transaction was submitted with intent ID '{intentId}'.");
+    private static Refusal IntentNotFound(string intentId) => new(ErrorCodes.NotFound, $"No transaction was submitted with intent ID '{intentId}'.");
 
-    private sealed record Waiting(string IntentId, IActorRef ReplyTo);
+    private sealed record Waiter(string IntentId, IActorRef ReplyTo);
 
-    private sealed record GiveUp(long Id);
+    private sealed record AwaitTimedOut(long Id);
 
     private sealed record CheckChain(ulong ChainId);
 
-    private sealed record ChainChecked(ChainQuery Questions, ChainQueryResult Answers);
+    private sealed record ChainChecked(ChainQuery Query, ChainQueryResult Result);
 
     private sealed record Sent(ulong ChainId, IReadOnlyList<(string Id, string? Problem)> Transactions, bool Continue);
 

@@ -26,10 +26,10 @@ public static class ChainExtensions
     /// Registers <see cref="ActorKeys.Chain"/>, which resumes the pending transactions in the journal. Call this method after registering the engine. Requires
     /// <see cref="AddChains"/> and the <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
     /// </summary>
-    public static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder) => builder.WithChains(new ChainTimes());
+    public static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder) => builder.WithChains(new ChainPollingOptions());
 
     /// <summary>Registers <see cref="ActorKeys.Chain"/> with custom polling and retry intervals.</summary>
-    internal static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder, ChainTimes times) =>
+    internal static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder, ChainPollingOptions times) =>
         builder
             .WithJournalFormat("hyperspace-chain", SerializerIds.Chain, ChainJournal.Format)
             .WithOnly<ActorKeys.Chain>("chain", (_, _, resolver) =>

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Chain;
 internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
 {
     /// <summary>The hash of the request, which prevents the intent ID from ever being reused for a different transaction.</summary>
-    public required ReadOnlyMemory<byte> Content { get; init; }
+    public required ReadOnlyMemory<byte> ContentHash { get; init; }
 
     /// <summary>The signed transactions, oldest first. All have the same sender and nonce.</summary>
     public ImmutableList<ChainEvents.Signed> Signed { get; init; } = [];
@@ -19,7 +19,7 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
     public ChainEvents.Executed? Executed { get; init; }
 
     /// <summary>The reason that the intent will never be executed, or null if it was not rejected.</summary>
-    public string? RejectedBecause { get; init; }
+    public string? RejectionReason { get; init; }
 
     /// <summary>The time at which this process last sent the newest transaction, or null if it has not sent it. This value is not persisted.</summary>
     public DateTimeOffset? SentAt { get; init; }
@@ -28,29 +28,29 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
     /// The block number at which the intent's nonce was first seen to be used by a foreign transaction, or null if there is no conflict. This value is not
     /// persisted.
     /// </summary>
-    public ulong? CrowdedOutSince { get; init; }
+    public ulong? NonceConflictSince { get; init; }
 
     /// <summary>The most recent error while the intent was pending. This value is not persisted.</summary>
-    public string? Problem { get; init; }
+    public string? Error { get; init; }
 
     public string Id => TransactionRequest.IntentId;
 
-    public bool IsFinal => Executed is not null || RejectedBecause is not null;
+    public bool IsFinal => Executed is not null || RejectionReason is not null;
 
     /// <summary>Whether the intent is signed, and therefore possibly sent, but not final.</summary>
     public bool IsInFlight => !IsFinal && !Signed.IsEmpty;
 
     /// <summary>Whether the intent is waiting to be signed.</summary>
-    public bool IsWaiting => !IsFinal && Signed.IsEmpty;
+    public bool IsQueued => !IsFinal && Signed.IsEmpty;
 
     /// <summary>Converts the intent to the view that is returned to callers.</summary>
-    public ChainIntentView View()
+    public ChainIntentView ToView()
     {
         var status = Executed is { } executed
             ? executed.Succeeded
                 ? ChainIntentStatus.Confirmed
                 : ChainIntentStatus.Reverted
-            : RejectedBecause is not null
+            : RejectionReason is not null
                 ? ChainIntentStatus.Rejected
                 : ChainIntentStatus.Pending;
         var hash = Executed?.Hash ?? (Signed.IsEmpty ? (ReadOnlyMemory<byte>?)null : Signed[^1].Hash);
@@ -62,7 +62,7 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
             Executed?.BlockNumber,
             Executed?.GasUsed,
             Executed?.FeeWei.ToString(CultureInfo.InvariantCulture),
-            status == ChainIntentStatus.Reverted ? "The contract reverted the transaction." : RejectedBecause ?? (status == ChainIntentStatus.Pending ? Problem : null)
+            status == ChainIntentStatus.Reverted ? "The contract reverted the transaction." : RejectionReason ?? (status == ChainIntentStatus.Pending ? Error : null)
         );
     }
 }
@@ -99,8 +99,8 @@ internal sealed record MinedTransaction(ReadOnlyMemory<byte> Hash, EvmReceipt Re
 /// <param name="IntentId">The ID of the intent.</param>
 /// <param name="Gas">The estimated gas, or null if the node returned no estimate.</param>
 /// <param name="Revert">The revert reason, if the contract reverted the call.</param>
-/// <param name="Problem">The node's error, if the estimate failed for another reason.</param>
-internal sealed record GasEstimate(string IntentId, ulong? Gas, string? Revert = null, string? Problem = null);
+/// <param name="Error">The node's error, if the estimate failed for another reason.</param>
+internal sealed record GasEstimate(string IntentId, ulong? Gas, string? Revert = null, string? Error = null);
 
 /// <summary>The actions to take in response to a <see cref="ChainQueryResult"/>.</summary>
 /// <param name="Events">The events to persist first, in a single write.</param>
@@ -109,17 +109,17 @@ internal sealed record GasEstimate(string IntentId, ulong? Gas, string? Revert =
 internal sealed record ChainDecision(IReadOnlyList<IChainEvent> Events, IReadOnlyList<string> Send, ChainState State);
 
 /// <summary>The polling and retry settings of the chain actor.</summary>
-internal sealed record ChainTimes
+internal sealed record ChainPollingOptions
 {
     /// <summary>The polling interval for a chain that has in-flight transactions.</summary>
-    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan PollInterval { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The time after which an unmined transaction is resent, in case it was dropped.</summary>
-    public TimeSpan ResendAfter { get; init; } = TimeSpan.FromSeconds(15);
+    public TimeSpan ResendInterval { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>The time after which the unmined transaction with the lowest nonce is replaced by one with higher fees.</summary>
-    public TimeSpan BumpAfter { get; init; } = TimeSpan.FromSeconds(45);
+    public TimeSpan FeeBumpDelay { get; init; } = TimeSpan.FromSeconds(45);
 
     /// <summary>The number of blocks for which a nonce must appear to be used by a foreign transaction before the intent is rejected.</summary>
-    public ulong CrowdedOutBlocks { get; init; } = 64;
+    public ulong NonceConflictBlocks { get; init; } = 64;
 }

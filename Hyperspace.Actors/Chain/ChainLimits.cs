@@ -4,8 +4,8 @@ namespace Hyperspace.Actors.Chain;
 internal static class ChainLimits
 {
     /// <summary>The maximum number of queued and in-flight transactions. Each transaction is persisted and tracked until it is final.</summary>
-    public const int OpenTransactions = 1000;
+    public const int MaxPendingTransactions = 1000;
 
     /// <summary>The maximum number of in-flight transactions per chain. Nodes drop transactions if one account has too many pending.</summary>
-    public const int InFlight = 16;
+    public const int MaxInFlight = 16;
 }

@@ -5,7 +5,7 @@ using Hyperspace.Actors.Identity;
 namespace Hyperspace.Actors.Chain;
 
 /// <summary>Evaluates the result of one chain poll for each in-flight intent, and signs new and replacement transactions.</summary>
-internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult answers, IWallet wallet, ChainTimes times, DateTimeOffset now)
+internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult result, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
 {
     // More replacements would only grow the journal. The last one is resent indefinitely.
     private const int MaxReplacements = 20;
@@ -15,57 +15,57 @@ internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult answers, IW
     /// state.
     /// </summary>
     /// <param name="intent">The in-flight intent.</param>
-    /// <param name="isFirst">Whether the intent has the lowest nonce. That intent blocks all others, so it is the only one whose fee is increased.</param>
-    public (IChainEvent? Happened, bool Send, ChainIntent Noticed) Follow(ChainIntent intent, bool isFirst)
+    /// <param name="hasLowestNonce">Whether the intent has the lowest nonce. That intent blocks all others, so it is the only one whose fee is increased.</param>
+    public (IChainEvent? Happened, bool Send, ChainIntent Noticed) Evaluate(ChainIntent intent, bool hasLowestNonce)
     {
         var newest = intent.Signed[^1];
-        if (answers.MinedTransactions.TryGetValue(intent.Id, out var seen))
+        if (result.MinedTransactions.TryGetValue(intent.Id, out var mined))
         {
-            var noticed = intent with { CrowdedOutSince = null, Problem = null };
-            return IsDeep(seen) ? (Executed(intent, seen), false, noticed) : (null, false, noticed);
+            var updated = intent with { NonceConflictSince = null, Error = null };
+            return IsConfirmed(mined) ? (CreateExecuted(intent, mined), false, updated) : (null, false, updated);
         }
 
-        if (answers.LatestCount > newest.Nonce && newest.From.Span.SequenceEqual(wallet.Address.Span))
+        if (result.LatestCount > newest.Nonce && newest.From.Span.SequenceEqual(wallet.Address.Span))
         {
             // The node may be inconsistent, or the chain may reorganize. Trust a nonce conflict only after it lasts for many consecutive blocks.
-            var since = Math.Min(intent.CrowdedOutSince ?? answers.Head, answers.Head);
-            var noticed = intent with { CrowdedOutSince = since };
-            return answers.Head - since >= times.CrowdedOutBlocks + (ulong)chain.Confirmations
+            var since = Math.Min(intent.NonceConflictSince ?? result.Head, result.Head);
+            var updated = intent with { NonceConflictSince = since };
+            return result.Head - since >= times.NonceConflictBlocks + (ulong)chain.Confirmations
                 ? (
                     new ChainEvents.Rejected(intent.Id, $"Another program used nonce {newest.Nonce} of this peer's wallet. The transaction was not executed.", now),
                     false,
-                    noticed
+                    updated
                 )
-                : (null, false, noticed);
+                : (null, false, updated);
         }
 
-        intent = intent with { CrowdedOutSince = null };
-        if (isFirst && now - newest.At >= times.BumpAfter && Replace(intent) is { } replacement)
+        intent = intent with { NonceConflictSince = null };
+        if (hasLowestNonce && now - newest.At >= times.FeeBumpDelay && Replace(intent) is { } replacement)
         {
             return (replacement, true, intent);
         }
 
-        return (null, intent.SentAt is not { } sent || now - sent >= times.ResendAfter, intent);
+        return (null, intent.SentAt is not { } sent || now - sent >= times.ResendInterval, intent);
     }
 
     /// <summary>Signs the first transaction for an intent.</summary>
     public ChainEvents.Signed Sign(ChainIntent intent, ulong nonce, ulong gas)
     {
-        var priority = BigInteger.Min(answers.Price.PriorityFee, chain.MaxFeePerGasWei);
+        var priority = BigInteger.Min(result.Price.PriorityFee, chain.MaxFeePerGasWei);
         return Sign(intent, nonce, MaxFee(priority), priority, gas + (gas / 4));
     }
 
     private ChainEvents.Signed? Replace(ChainIntent intent)
     {
         var newest = intent.Signed[^1];
-        var priority = BigInteger.Max(answers.Price.PriorityFee, ChainState.Bumped(newest.PriorityFee));
-        var max = BigInteger.Max(MaxFee(priority), ChainState.Bumped(newest.MaxFee));
+        var priority = BigInteger.Max(result.Price.PriorityFee, ChainState.BumpFee(newest.PriorityFee));
+        var max = BigInteger.Max(MaxFee(priority), ChainState.BumpFee(newest.MaxFee));
         return intent.Signed.Count > MaxReplacements || max > chain.MaxFeePerGasWei || priority > max || !newest.From.Span.SequenceEqual(wallet.Address.Span)
             ? null
             : Sign(intent, newest.Nonce, max, priority, newest.GasLimit);
     }
 
-    private BigInteger MaxFee(BigInteger priority) => BigInteger.Min((2 * answers.Price.BaseFee) + priority, chain.MaxFeePerGasWei);
+    private BigInteger MaxFee(BigInteger priority) => BigInteger.Min((2 * result.Price.BaseFee) + priority, chain.MaxFeePerGasWei);
 
     private ChainEvents.Signed Sign(ChainIntent intent, ulong nonce, BigInteger maxFee, BigInteger priority, ulong gasLimit)
     {
@@ -81,18 +81,18 @@ internal sealed class ChainPoll(ChainOptions chain, ChainQueryResult answers, IW
         return new ChainEvents.Signed(intent.Id, wallet.Address, nonce, maxFee, priority, gasLimit, signed.Raw, signed.Hash, now);
     }
 
-    private bool IsDeep(MinedTransaction seen) =>
-        seen.IsCanonical && answers.Head >= seen.Receipt.BlockNumber && answers.Head - seen.Receipt.BlockNumber >= (ulong)chain.Confirmations;
+    private bool IsConfirmed(MinedTransaction mined) =>
+        mined.IsCanonical && result.Head >= mined.Receipt.BlockNumber && result.Head - mined.Receipt.BlockNumber >= (ulong)chain.Confirmations;
 
-    private ChainEvents.Executed Executed(ChainIntent intent, MinedTransaction seen) =>
+    private ChainEvents.Executed CreateExecuted(ChainIntent intent, MinedTransaction mined) =>
         new(
             intent.Id,
-            seen.Hash,
-            seen.Receipt.Succeeded,
-            seen.Receipt.BlockNumber,
-            seen.Receipt.BlockHash,
-            seen.Receipt.GasUsed,
-            seen.Receipt.GasUsed * seen.Receipt.EffectiveGasPrice,
+            mined.Hash,
+            mined.Receipt.Succeeded,
+            mined.Receipt.BlockNumber,
+            mined.Receipt.BlockHash,
+            mined.Receipt.GasUsed,
+            mined.Receipt.GasUsed * mined.Receipt.EffectiveGasPrice,
             now
         );
 }

@@ -5,19 +5,19 @@ internal static class ChainQueries
 {
     /// <summary>Reads the latest block, nonces, gas price, receipts and gas estimate that a query needs.</summary>
     /// <exception cref="IOException">The node could not be queried. No partial result is available.</exception>
-    public static async Task<ChainQueryResult> AskAsync(IEvmNode node, ReadOnlyMemory<byte> wallet, ChainQuery questions, CancellationToken cancellationToken)
+    public static async Task<ChainQueryResult> ExecuteAsync(IEvmNode node, ReadOnlyMemory<byte> wallet, ChainQuery query, CancellationToken cancellationToken)
     {
         // Read the head first, so that the confirmation counts of later receipts are never overestimated.
-        var head = await node.BlockNumberAsync(cancellationToken);
-        var latest = await node.TransactionCountAsync(wallet, pending: false, cancellationToken);
-        var pending = await node.TransactionCountAsync(wallet, pending: true, cancellationToken);
-        var price = await node.GasPriceAsync(cancellationToken);
-        var sightings = new Dictionary<string, MinedTransaction>();
-        foreach (var intent in questions.InFlight)
+        var head = await node.GetBlockNumberAsync(cancellationToken);
+        var latest = await node.GetTransactionCountAsync(wallet, pending: false, cancellationToken);
+        var pending = await node.GetTransactionCountAsync(wallet, pending: true, cancellationToken);
+        var price = await node.GetGasPriceAsync(cancellationToken);
+        var minedTransactions = new Dictionary<string, MinedTransaction>();
+        foreach (var intent in query.InFlight)
         {
-            if (await FindAsync(node, intent, cancellationToken) is { } seen)
+            if (await FindAsync(node, intent, cancellationToken) is { } mined)
             {
-                sightings[intent.Id] = seen;
+                minedTransactions[intent.Id] = mined;
             }
         }
 
@@ -26,8 +26,8 @@ internal static class ChainQueries
             latest,
             Math.Max(latest, pending),
             price,
-            sightings,
-            questions.Next is { } next ? await EstimateAsync(node, wallet, next, cancellationToken) : null
+            minedTransactions,
+            query.Next is { } next ? await EstimateAsync(node, wallet, next, cancellationToken) : null
         );
     }
 
@@ -35,9 +35,9 @@ internal static class ChainQueries
     {
         foreach (var signed in intent.Signed.Reverse())
         {
-            if (await node.ReceiptAsync(signed.Hash, cancellationToken) is { } receipt)
+            if (await node.GetReceiptAsync(signed.Hash, cancellationToken) is { } receipt)
             {
-                var hash = await node.BlockHashAsync(receipt.BlockNumber, cancellationToken);
+                var hash = await node.GetBlockHashAsync(receipt.BlockNumber, cancellationToken);
                 return new MinedTransaction(signed.Hash, receipt, hash is not null && receipt.BlockHash.Span.SequenceEqual(hash));
             }
         }
@@ -53,7 +53,7 @@ internal static class ChainQueries
         }
         catch (EvmRpcException refused)
         {
-            return refused.IsRevert ? new GasEstimate(next.Id, null, Revert: refused.Message) : new GasEstimate(next.Id, null, Problem: refused.Message);
+            return refused.IsRevert ? new GasEstimate(next.Id, null, Revert: refused.Message) : new GasEstimate(next.Id, null, Error: refused.Message);
         }
     }
 }

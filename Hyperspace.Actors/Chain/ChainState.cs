@@ -65,48 +65,48 @@ internal sealed record ChainState
 
         if (Find(submit.IntentId) is { } known)
         {
-            return known.Content.Span.SequenceEqual(ContentOf(submit.ChainId, to, data))
+            return known.ContentHash.Span.SequenceEqual(HashContent(submit.ChainId, to, data))
                 ? (null, null)
                 : (null, new Refusal(ErrorCodes.Conflict, $"Intent ID '{submit.IntentId}' was already used for a different transaction. Use a new intent ID."));
         }
 
-        return Open.Count >= ChainLimits.OpenTransactions
+        return Open.Count >= ChainLimits.MaxPendingTransactions
             ? (
                 null,
                 new Refusal(
                     ErrorCodes.RateLimited,
-                    $"Too many transactions are pending (maximum {ChainLimits.OpenTransactions}). Try again when some are final."
+                    $"Too many transactions are pending (maximum {ChainLimits.MaxPendingTransactions}). Try again when some are final."
                 )
             )
             : (new ChainEvents.Submitted(submit.IntentId, submit.ChainId, to, data, now), null);
     }
 
     /// <summary>Creates the query for a chain's node, or returns null if the chain has no pending intents.</summary>
-    public ChainQuery? Ask(ulong chainId)
+    public ChainQuery? CreateQuery(ulong chainId)
     {
         var open = Open.Select(id => Intents[id]).Where(i => i.TransactionRequest.ChainId == chainId).ToList();
         var inFlight = open.Where(i => i.IsInFlight).ToList();
-        return open.Count == 0 ? null : new ChainQuery(chainId, inFlight, inFlight.Count < ChainLimits.InFlight ? open.Find(i => i.IsWaiting) : null);
+        return open.Count == 0 ? null : new ChainQuery(chainId, inFlight, inFlight.Count < ChainLimits.MaxInFlight ? open.Find(i => i.IsQueued) : null);
     }
 
-    /// <summary>Decides which events to persist and which transactions to send, given the node's response to the query from <see cref="Ask"/>.</summary>
-    public ChainDecision Decide(ChainQuery asked, ChainQueryResult answers, ChainOptions chain, IWallet wallet, ChainTimes times, DateTimeOffset now)
+    /// <summary>Decides which events to persist and which transactions to send, given the node's response to the query from <see cref="CreateQuery"/>.</summary>
+    public ChainDecision Decide(ChainQuery query, ChainQueryResult result, ChainOptions chain, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
     {
-        var poll = new ChainPoll(chain, answers, wallet, times, now);
+        var poll = new ChainPoll(chain, result, wallet, times, now);
         var state = this;
         var events = new List<IChainEvent>();
         var send = new List<string>();
 
         // A response can arrive late, after an actor restart, so use the current state of the intents.
-        var inFlight = asked.InFlight.Select(i => Intents[i.Id]).Where(i => i.IsInFlight).ToList();
+        var inFlight = query.InFlight.Select(i => Intents[i.Id]).Where(i => i.IsInFlight).ToList();
         var lowest = inFlight.Count == 0 ? null : inFlight.MinBy(i => i.Signed[^1].Nonce);
         foreach (var intent in inFlight)
         {
-            var (happened, resend, noticed) = poll.Follow(intent, isFirst: ReferenceEquals(intent, lowest));
-            state = state with { Intents = state.Intents.SetItem(intent.Id, noticed) };
-            if (happened is not null)
+            var (evt, resend, updated) = poll.Evaluate(intent, hasLowestNonce: ReferenceEquals(intent, lowest));
+            state = state with { Intents = state.Intents.SetItem(intent.Id, updated) };
+            if (evt is not null)
             {
-                events.Add(happened);
+                events.Add(evt);
             }
 
             if (resend)
@@ -115,12 +115,12 @@ internal sealed record ChainState
             }
         }
 
-        if (answers.Estimate is { } estimate && Find(estimate.IntentId) is { IsWaiting: true } next)
+        if (result.Estimate is { } estimate && Find(estimate.IntentId) is { IsQueued: true } next)
         {
             if (estimate.Gas is { } gas)
             {
                 var from = Hex.Of(wallet.Address.Span);
-                var nonce = Math.Max(NextNonces.GetValueOrDefault((chain.ChainId, from)), answers.PendingCount);
+                var nonce = Math.Max(NextNonces.GetValueOrDefault((chain.ChainId, from)), result.PendingCount);
                 events.Add(poll.Sign(next, nonce, gas));
                 send.Add(next.Id);
             }
@@ -131,7 +131,7 @@ internal sealed record ChainState
             }
             else
             {
-                state = state.With(next.Id, i => i with { Problem = estimate.Problem });
+                state = state.With(next.Id, i => i with { Error = estimate.Error });
             }
         }
 
@@ -139,12 +139,12 @@ internal sealed record ChainState
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public ChainState Apply(IChainEvent happened) =>
-        happened switch
+    public ChainState Apply(IChainEvent evt) =>
+        evt switch
         {
             ChainEvents.Submitted e => this with
             {
-                Intents = Intents.Add(e.IntentId, new ChainIntent(e) { Content = ContentOf(e.ChainId, e.To.Span, e.Data.Span) }),
+                Intents = Intents.Add(e.IntentId, new ChainIntent(e) { ContentHash = HashContent(e.ChainId, e.To.Span, e.Data.Span) }),
                 Open = Open.Add(e.IntentId),
             },
             ChainEvents.Signed e => With(e.IntentId, i => i with { Signed = i.Signed.Add(e) }) with
@@ -155,22 +155,22 @@ internal sealed record ChainState
                 ),
             },
             ChainEvents.Executed e => Close(e.IntentId, i => i with { Executed = e }),
-            ChainEvents.Rejected e => Close(e.IntentId, i => i with { RejectedBecause = e.Reason }),
-            _ => throw new InvalidOperationException($"Unexpected event {happened.GetType()} for chain transactions."),
+            ChainEvents.Rejected e => Close(e.IntentId, i => i with { RejectionReason = e.Reason }),
+            _ => throw new InvalidOperationException($"Unexpected event {evt.GetType()} for chain transactions."),
         };
 
     /// <summary>Records an attempt to send an intent's newest transaction, with the error if the attempt failed.</summary>
-    public ChainState Sent(string intentId, DateTimeOffset at, string? problem) =>
-        Find(intentId) is { IsFinal: false } ? With(intentId, i => i with { SentAt = at, Problem = problem }) : this;
+    public ChainState MarkSent(string intentId, DateTimeOffset at, string? error) =>
+        Find(intentId) is { IsFinal: false } ? With(intentId, i => i with { SentAt = at, Error = error }) : this;
 
     /// <summary>Records a node error on every pending intent of a chain.</summary>
-    public ChainState WithProblem(ulong chainId, string problem) =>
-        Open.Where(id => Intents[id].TransactionRequest.ChainId == chainId).Aggregate(this, (state, id) => state.With(id, i => i with { Problem = problem }));
+    public ChainState WithError(ulong chainId, string error) =>
+        Open.Where(id => Intents[id].TransactionRequest.ChainId == chainId).Aggregate(this, (state, id) => state.With(id, i => i with { Error = error }));
 
     /// <summary>Returns the minimum fee for a replacement transaction, which is more than 25% above the previous fee.</summary>
-    internal static BigInteger Bumped(BigInteger fee) => (fee * (100 + BumpPercent) / 100) + 1;
+    internal static BigInteger BumpFee(BigInteger fee) => (fee * (100 + BumpPercent) / 100) + 1;
 
-    private static byte[] ContentOf(ulong chainId, ReadOnlySpan<byte> to, ReadOnlySpan<byte> data) =>
+    private static byte[] HashContent(ulong chainId, ReadOnlySpan<byte> to, ReadOnlySpan<byte> data) =>
         Keccak256.Hash([.. BitConverter.GetBytes(chainId), .. to, .. data]);
 
     private ChainState With(string intentId, Func<ChainIntent, ChainIntent> change) =>
@@ -181,7 +181,7 @@ internal sealed record ChainState
 
     // Final intents are retained forever, so drop their large fields.
     private ChainState Close(string intentId, Func<ChainIntent, ChainIntent> change) =>
-        With(intentId, i => change(i) with { TransactionRequest = i.TransactionRequest with { Data = default }, Signed = [], Problem = null }) with
+        With(intentId, i => change(i) with { TransactionRequest = i.TransactionRequest with { Data = default }, Signed = [], Error = null }) with
         {
             Open = Open.Remove(intentId),
         };

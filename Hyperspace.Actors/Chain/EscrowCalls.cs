@@ -18,7 +18,7 @@ internal static class EscrowCalls
         UInt128 deposit,
         ReadOnlySpan<byte> salt,
         ReadOnlySpan<byte> authorizedSigner
-    ) => Abi.Call("open(address,address,uint128,bytes32,address)", payee.ToArray(), token.ToArray(), deposit, salt.ToArray(), authorizedSigner.ToArray());
+    ) => Abi.EncodeCall("open(address,address,uint128,bytes32,address)", payee.ToArray(), token.ToArray(), deposit, salt.ToArray(), authorizedSigner.ToArray());
 
     /// <summary>
     /// Encodes a call that opens a channel funded by the signer of an authorization. The authorization must be a <c>receiveWithAuthorization</c> to the escrow
@@ -32,7 +32,7 @@ internal static class EscrowCalls
         TransferAuthorization authorization,
         ReadOnlySpan<byte> signature
     ) =>
-        Abi.Call(
+        Abi.EncodeCall(
             "openWithAuthorization(address,address,uint128,bytes32,address,address,uint256,uint256,bytes32,uint8,bytes32,bytes32)",
             payee.ToArray(),
             token.ToArray(),
@@ -50,7 +50,7 @@ internal static class EscrowCalls
 
     /// <summary>Encodes a call that adds to a channel's deposit and cancels any pending close request. The payer must have approved the amount.</summary>
     public static byte[] TopUp(ReadOnlySpan<byte> channelId, UInt128 additionalDeposit) =>
-        Abi.Call("topUp(bytes32,uint256)", channelId.ToArray(), additionalDeposit);
+        Abi.EncodeCall("topUp(bytes32,uint256)", channelId.ToArray(), additionalDeposit);
 
     /// <summary>
     /// Encodes a <see cref="TopUp"/> that is funded by the payer's <c>receiveWithAuthorization</c> to the escrow. The authorization's nonce must be the
@@ -62,7 +62,7 @@ internal static class EscrowCalls
         TransferAuthorization authorization,
         ReadOnlySpan<byte> signature
     ) =>
-        Abi.Call(
+        Abi.EncodeCall(
             "topUpWithAuthorization(bytes32,uint128,address,uint256,uint256,bytes32,uint8,bytes32,bytes32)",
             channelId.ToArray(),
             authorization.Value,
@@ -80,29 +80,29 @@ internal static class EscrowCalls
 
     /// <summary>Encodes a call that pays the payee up to the voucher's amount. The payee must send the transaction.</summary>
     public static byte[] Settle(ReadOnlySpan<byte> channelId, UInt128 cumulative, ReadOnlySpan<byte> signature) =>
-        Abi.Call("settle(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());
+        Abi.EncodeCall("settle(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());
 
     /// <summary>
     /// Encodes a call that settles the channel like <see cref="Settle"/> and refunds the remainder to the payer. The signature can be empty if nothing is
     /// claimed beyond the settled amount.
     /// </summary>
     public static byte[] Close(ReadOnlySpan<byte> channelId, UInt128 cumulative, ReadOnlySpan<byte> signature) =>
-        Abi.Call("close(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());
+        Abi.EncodeCall("close(bytes32,uint128,bytes)", channelId.ToArray(), cumulative, signature.ToArray());
 
     /// <summary>Encodes the payer's request to close a channel. The payer can withdraw after <see cref="CloseGraceSeconds"/>.</summary>
-    public static byte[] RequestClose(ReadOnlySpan<byte> channelId) => Abi.Call("requestClose(bytes32)", channelId.ToArray());
+    public static byte[] RequestClose(ReadOnlySpan<byte> channelId) => Abi.EncodeCall("requestClose(bytes32)", channelId.ToArray());
 
     /// <summary>Encodes the payer's withdrawal of the funds that the payee did not claim during the grace period.</summary>
-    public static byte[] Withdraw(ReadOnlySpan<byte> channelId) => Abi.Call("withdraw(bytes32)", channelId.ToArray());
+    public static byte[] Withdraw(ReadOnlySpan<byte> channelId) => Abi.EncodeCall("withdraw(bytes32)", channelId.ToArray());
 
     /// <summary>Encodes a call that reads a channel's state.</summary>
-    public static byte[] GetChannel(ReadOnlySpan<byte> channelId) => Abi.Call("getChannel(bytes32)", channelId.ToArray());
+    public static byte[] GetChannel(ReadOnlySpan<byte> channelId) => Abi.EncodeCall("getChannel(bytes32)", channelId.ToArray());
 
     /// <summary>Decodes the return data of <see cref="GetChannel"/>. Returns null if the channel was never opened.</summary>
     /// <exception cref="FormatException">The return data is malformed.</exception>
-    public static EscrowChannel? ReadChannel(ReadOnlySpan<byte> answer)
+    public static EscrowChannel? ReadChannel(ReadOnlySpan<byte> returnData)
     {
-        var words = new AbiWords(answer);
+        var words = new AbiWords(returnData);
         var channel = new EscrowChannel(
             words.Address(2).ToArray(),
             words.Address(3).ToArray(),

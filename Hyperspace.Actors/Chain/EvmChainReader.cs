@@ -10,23 +10,23 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
     public ChainOptions Options => options;
 
     /// <inheritdoc/>
-    public Task<BigInteger> TokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) =>
-        AskAsync(options.Token.Address, TokenCalls.BalanceOf(owner.Span), answer => new AbiWords(answer).UInt256(0), cancellationToken);
+    public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) =>
+        CallAsync(options.Token.Address, TokenCalls.BalanceOf(owner.Span), returnData => new AbiWords(returnData).UInt256(0), cancellationToken);
 
     /// <inheritdoc/>
     public Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken) =>
-        AskAsync(options.Token.Address, TokenCalls.AuthorizationState(authorizer.Span, nonce.Span), answer => new AbiWords(answer).Bool(0), cancellationToken);
+        CallAsync(options.Token.Address, TokenCalls.AuthorizationState(authorizer.Span, nonce.Span), returnData => new AbiWords(returnData).Bool(0), cancellationToken);
 
     /// <inheritdoc/>
-    public Task<EscrowChannel?> ChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
-        AskAsync(escrow, EscrowCalls.GetChannel(channelId.Span), answer => EscrowCalls.ReadChannel(answer), cancellationToken);
+    public Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
+        CallAsync(escrow, EscrowCalls.GetChannel(channelId.Span), returnData => EscrowCalls.ReadChannel(returnData), cancellationToken);
 
-    private async Task<T> AskAsync<T>(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, Func<byte[], T> read, CancellationToken cancellationToken)
+    private async Task<T> CallAsync<T>(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, Func<byte[], T> read, CancellationToken cancellationToken)
     {
-        var answer = await node.CallAsync(to, data, cancellationToken);
+        var returnData = await node.CallAsync(to, data, cancellationToken);
         try
         {
-            return read(answer);
+            return read(returnData);
         }
         catch (FormatException e)
         {

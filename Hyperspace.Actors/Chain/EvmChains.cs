@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Chain;
 internal interface IEvmNodes
 {
     /// <summary>Returns a chain's node, or null if the chain is not configured.</summary>
-    IEvmNode? NodeOf(ulong chainId);
+    IEvmNode? FindNode(ulong chainId);
 }
 
 /// <summary>Provides JSON-RPC access to the chains in <see cref="PeerOptions.Chains"/>.</summary>
@@ -22,7 +22,7 @@ internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IDisp
         _nodes.TryGetValue(chainId, out var node) ? new EvmChainReader(All.First(chain => chain.ChainId == chainId), node) : null;
 
     /// <inheritdoc/>
-    public IEvmNode? NodeOf(ulong chainId) => _nodes.GetValueOrDefault(chainId);
+    public IEvmNode? FindNode(ulong chainId) => _nodes.GetValueOrDefault(chainId);
 
     public void Dispose()
     {

@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Chain;
 /// </summary>
 internal sealed class EvmRpc : IEvmNode, IDisposable
 {
-    private const int MaxAnswerBytes = 1024 * 1024;
-    private const int MaxErrorText = 200;
+    private const int MaxResponseBytes = 1024 * 1024;
+    private const int MaxErrorLength = 200;
     private const int MaxConcurrent = 16;
     private const int ExecutionReverted = 3;
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(15);
@@ -22,9 +22,9 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     private readonly HttpClient _http;
     private readonly ChainOptions _chain;
     private readonly IReadOnlyList<string> _secrets;
-    private readonly SemaphoreSlim _places = new(MaxConcurrent);
+    private readonly SemaphoreSlim _requestSlots = new(MaxConcurrent);
     private long _lastId;
-    private volatile bool _isRightChain;
+    private volatile bool _isChainIdVerified;
 
     public EvmRpc(ChainOptions chain, TimeSpan? timeout = null)
     {
@@ -43,7 +43,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         )
         {
             Timeout = timeout ?? DefaultTimeout,
-            MaxResponseContentBufferSize = MaxAnswerBytes,
+            MaxResponseContentBufferSize = MaxResponseBytes,
         };
         if (chain.RpcUrl.UserInfo.Length > 0)
         {
@@ -65,12 +65,12 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     public void Dispose()
     {
         _http.Dispose();
-        _places.Dispose();
+        _requestSlots.Dispose();
     }
 
     /// <inheritdoc/>
     public async Task<byte[]> CallAsync(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken) =>
-        RpcValue.Read(await AskAsync("eth_call", cancellationToken, new { to = Hex.Of(to.Span), data = Hex.Of(data.Span) }, "latest"));
+        RpcValue.ReadData(await InvokeAsync("eth_call", cancellationToken, new { to = Hex.Of(to.Span), data = Hex.Of(data.Span) }, "latest"));
 
     /// <inheritdoc/>
     public async Task<ulong> EstimateGasAsync(
@@ -80,7 +80,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         CancellationToken cancellationToken
     ) =>
         RpcValue.ReadUInt64(
-            await AskAsync(
+            await InvokeAsync(
                 "eth_estimateGas",
                 cancellationToken,
                 to.IsEmpty
@@ -96,59 +96,59 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         );
 
     /// <inheritdoc/>
-    public async Task<GasPrice> GasPriceAsync(CancellationToken cancellationToken)
+    public async Task<GasPrice> GetGasPriceAsync(CancellationToken cancellationToken)
     {
-        var priority = RpcValue.ReadQuantity(await AskAsync("eth_maxPriorityFeePerGas", cancellationToken));
-        var latest = await AskAsync("eth_getBlockByNumber", cancellationToken, "latest", false);
-        return new GasPrice(RpcValue.ReadQuantity(Member(latest, "baseFeePerGas")), priority);
+        var priority = RpcValue.ReadQuantity(await InvokeAsync("eth_maxPriorityFeePerGas", cancellationToken));
+        var latest = await InvokeAsync("eth_getBlockByNumber", cancellationToken, "latest", false);
+        return new GasPrice(RpcValue.ReadQuantity(GetRequiredProperty(latest, "baseFeePerGas")), priority);
     }
 
     /// <inheritdoc/>
-    public async Task<ulong> TransactionCountAsync(ReadOnlyMemory<byte> address, bool pending, CancellationToken cancellationToken) =>
-        RpcValue.ReadUInt64(await AskAsync("eth_getTransactionCount", cancellationToken, Hex.Of(address.Span), pending ? "pending" : "latest"));
+    public async Task<ulong> GetTransactionCountAsync(ReadOnlyMemory<byte> address, bool pending, CancellationToken cancellationToken) =>
+        RpcValue.ReadUInt64(await InvokeAsync("eth_getTransactionCount", cancellationToken, Hex.Of(address.Span), pending ? "pending" : "latest"));
 
     /// <inheritdoc/>
     public async Task SendRawTransactionAsync(ReadOnlyMemory<byte> raw, CancellationToken cancellationToken) =>
-        RpcValue.Read(await AskAsync("eth_sendRawTransaction", cancellationToken, Hex.Of(raw.Span)), 32);
+        RpcValue.ReadData(await InvokeAsync("eth_sendRawTransaction", cancellationToken, Hex.Of(raw.Span)), 32);
 
     /// <inheritdoc/>
-    public async Task<EvmReceipt?> ReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken)
+    public async Task<EvmReceipt?> GetReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken)
     {
-        var receipt = await AskAsync("eth_getTransactionReceipt", cancellationToken, Hex.Of(transactionHash.Span));
+        var receipt = await InvokeAsync("eth_getTransactionReceipt", cancellationToken, Hex.Of(transactionHash.Span));
         if (receipt.ValueKind == JsonValueKind.Null)
         {
             return null;
         }
 
         var contract =
-            receipt.TryGetProperty("contractAddress", out var created) && created.ValueKind == JsonValueKind.String ? RpcValue.Read(created, 20) : null;
+            receipt.TryGetProperty("contractAddress", out var created) && created.ValueKind == JsonValueKind.String ? RpcValue.ReadData(created, 20) : null;
         return new EvmReceipt(
-            RpcValue.ReadUInt64(Member(receipt, "blockNumber")),
-            RpcValue.Read(Member(receipt, "blockHash"), 32),
-            RpcValue.ReadUInt64(Member(receipt, "status")) == 1,
-            RpcValue.ReadUInt64(Member(receipt, "gasUsed")),
-            RpcValue.ReadQuantity(Member(receipt, "effectiveGasPrice")),
+            RpcValue.ReadUInt64(GetRequiredProperty(receipt, "blockNumber")),
+            RpcValue.ReadData(GetRequiredProperty(receipt, "blockHash"), 32),
+            RpcValue.ReadUInt64(GetRequiredProperty(receipt, "status")) == 1,
+            RpcValue.ReadUInt64(GetRequiredProperty(receipt, "gasUsed")),
+            RpcValue.ReadQuantity(GetRequiredProperty(receipt, "effectiveGasPrice")),
             contract is null ? (ReadOnlyMemory<byte>?)null : contract
         );
     }
 
     /// <inheritdoc/>
-    public async Task<ulong> BlockNumberAsync(CancellationToken cancellationToken) => RpcValue.ReadUInt64(await AskAsync("eth_blockNumber", cancellationToken));
+    public async Task<ulong> GetBlockNumberAsync(CancellationToken cancellationToken) => RpcValue.ReadUInt64(await InvokeAsync("eth_blockNumber", cancellationToken));
 
     /// <inheritdoc/>
-    public async Task<byte[]?> BlockHashAsync(ulong number, CancellationToken cancellationToken)
+    public async Task<byte[]?> GetBlockHashAsync(ulong number, CancellationToken cancellationToken)
     {
-        var block = await AskAsync("eth_getBlockByNumber", cancellationToken, "0x" + number.ToString("x", CultureInfo.InvariantCulture), false);
-        return block.ValueKind == JsonValueKind.Null ? null : RpcValue.Read(Member(block, "hash"), 32);
+        var block = await InvokeAsync("eth_getBlockByNumber", cancellationToken, "0x" + number.ToString("x", CultureInfo.InvariantCulture), false);
+        return block.ValueKind == JsonValueKind.Null ? null : RpcValue.ReadData(GetRequiredProperty(block, "hash"), 32);
     }
 
     /// <summary>Calls any JSON-RPC method and returns the <c>result</c> of the response.</summary>
-    internal async Task<JsonElement> AskAsync(string method, CancellationToken cancellationToken, params object[] arguments)
+    internal async Task<JsonElement> InvokeAsync(string method, CancellationToken cancellationToken, params object[] arguments)
     {
-        if (!_isRightChain)
+        if (!_isChainIdVerified)
         {
             var id = RpcValue.ReadUInt64(await SendAsync("eth_chainId", [], cancellationToken));
-            _isRightChain =
+            _isChainIdVerified =
                 id == _chain.ChainId
                     ? true
                     : throw new IOException($"The node configured for chain {_chain.ChainId} ({_chain.Name}) serves chain {id} instead. Correct the RPC URL.");
@@ -160,7 +160,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     private async Task<JsonElement> SendAsync(string method, object[] arguments, CancellationToken cancellationToken)
     {
         var id = Interlocked.Increment(ref _lastId);
-        await _places.WaitAsync(cancellationToken);
+        await _requestSlots.WaitAsync(cancellationToken);
         try
         {
             using var response = await _http.PostAsJsonAsync(
@@ -176,87 +176,87 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
             );
             // Nodes return JSON-RPC errors with any HTTP status. Report the status only if the body is not JSON-RPC.
             var body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-            JsonElement answer;
+            JsonElement reply;
             try
             {
                 using var document = StrictJson.Parse(body);
-                answer = document.RootElement.Clone();
+                reply = document.RootElement.Clone();
             }
             catch (JsonException)
             {
-                throw Failed($"returned HTTP {(int)response.StatusCode} without a JSON-RPC response");
+                throw NodeFailure($"returned HTTP {(int)response.StatusCode} without a JSON-RPC response");
             }
 
-            return Result(answer, id);
+            return ReadResult(reply, id);
         }
         catch (HttpRequestException e)
         {
-            throw Failed($"is unreachable ({e.HttpRequestError})");
+            throw NodeFailure($"is unreachable ({e.HttpRequestError})");
         }
         catch (TaskCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw Failed($"did not respond within {_http.Timeout.TotalSeconds} s");
+            throw NodeFailure($"did not respond within {_http.Timeout.TotalSeconds} s");
         }
         finally
         {
-            _places.Release();
+            _requestSlots.Release();
         }
     }
 
-    private JsonElement Result(JsonElement answer, long id)
+    private JsonElement ReadResult(JsonElement reply, long id)
     {
-        if (answer.ValueKind != JsonValueKind.Object)
+        if (reply.ValueKind != JsonValueKind.Object)
         {
-            throw Failed("returned an invalid JSON-RPC response");
+            throw NodeFailure("returned an invalid JSON-RPC response");
         }
 
-        if (answer.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object)
+        if (reply.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object)
         {
-            throw Error(error);
+            throw ToException(error);
         }
 
         return
-            answer.TryGetProperty("id", out var echoed)
+            reply.TryGetProperty("id", out var echoed)
             && echoed.ValueKind == JsonValueKind.Number
             && echoed.TryGetInt64(out var number)
             && number == id
-            && answer.TryGetProperty("result", out var result)
+            && reply.TryGetProperty("result", out var result)
             ? result
-            : throw Failed("returned an invalid JSON-RPC response");
+            : throw NodeFailure("returned an invalid JSON-RPC response");
     }
 
-    private EvmRpcException Error(JsonElement error)
+    private EvmRpcException ToException(JsonElement error)
     {
         var code = error.TryGetProperty("code", out var c) && c.ValueKind == JsonValueKind.Number && c.TryGetInt32(out var number) ? number : 0;
-        var said = error.TryGetProperty("message", out var m) && m.ValueKind == JsonValueKind.String ? m.GetString()! : "(no error message)";
+        var errorMessage = error.TryGetProperty("message", out var m) && m.ValueKind == JsonValueKind.String ? m.GetString()! : "(no error message)";
         var revert =
-            error.TryGetProperty("data", out var data) && data.ValueKind == JsonValueKind.String && Hex.TryParse(data.GetString(), out var answered)
-                ? answered
+            error.TryGetProperty("data", out var data) && data.ValueKind == JsonValueKind.String && Hex.TryParse(data.GetString(), out var revertData)
+                ? revertData
                 : null;
-        if (revert is null && (code == ExecutionReverted || said.Contains("execution reverted", StringComparison.OrdinalIgnoreCase)))
+        if (revert is null && (code == ExecutionReverted || errorMessage.Contains("execution reverted", StringComparison.OrdinalIgnoreCase)))
         {
             revert = [];
         }
 
-        return new EvmRpcException(code, revert is null ? MessageOf(said) : RevertReason.Of(revert), revert);
+        return new EvmRpcException(code, revert is null ? FormatRedactedError(errorMessage) : RevertReason.Decode(revert), revert);
     }
 
     // A node's error can echo the request URL, including its API key.
-    private string MessageOf(string message)
+    private string FormatRedactedError(string message)
     {
         foreach (var secret in _secrets)
         {
             message = message.Replace(secret, "…", StringComparison.OrdinalIgnoreCase);
         }
 
-        message = new string([.. message.Take(MaxErrorText).Select(c => char.IsControl(c) ? ' ' : c)]);
+        message = new string([.. message.Take(MaxErrorLength).Select(c => char.IsControl(c) ? ' ' : c)]);
         return $"The node for chain {_chain.ChainId} returned an error: {message}";
     }
 
-    private static JsonElement Member(JsonElement of, string name) =>
-        of.ValueKind == JsonValueKind.Object && of.TryGetProperty(name, out var member)
+    private static JsonElement GetRequiredProperty(JsonElement json, string name) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member)
             ? member
             : throw new IOException($"The node's response is missing '{name}'. The chain may not support EIP-1559.");
 
-    private IOException Failed(string how) => new($"The node for chain {_chain.ChainId} ({_chain.Name}) {how}.");
+    private IOException NodeFailure(string detail) => new($"The node for chain {_chain.ChainId} ({_chain.Name}) {detail}.");
 }

@@ -20,13 +20,13 @@ internal interface IChainReader
     ChainOptions Options { get; }
 
     /// <summary>Returns an address's token balance, in token units.</summary>
-    Task<BigInteger> TokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken);
+    Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken);
 
     /// <summary>Returns whether an EIP-3009 authorization has been used or canceled.</summary>
     Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken);
 
     /// <summary>Returns a channel's state in an escrow contract, or null if the channel was never opened.</summary>
-    Task<EscrowChannel?> ChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken);
+    Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken);
 }
 
 /// <summary>A channel's state in the escrow contract. Addresses are 20 bytes, and amounts are in token units.</summary>

@@ -15,22 +15,22 @@ internal interface IEvmNode
     Task<ulong> EstimateGasAsync(ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken);
 
     /// <summary>Returns the current gas price.</summary>
-    Task<GasPrice> GasPriceAsync(CancellationToken cancellationToken);
+    Task<GasPrice> GetGasPriceAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns an account's transaction count at the latest block, optionally including pending transactions.</summary>
-    Task<ulong> TransactionCountAsync(ReadOnlyMemory<byte> address, bool pending, CancellationToken cancellationToken);
+    Task<ulong> GetTransactionCountAsync(ReadOnlyMemory<byte> address, bool pending, CancellationToken cancellationToken);
 
     /// <summary>Submits a signed transaction to the node.</summary>
     Task SendRawTransactionAsync(ReadOnlyMemory<byte> raw, CancellationToken cancellationToken);
 
     /// <summary>Returns a transaction's receipt, or null if the node has no record of its execution.</summary>
-    Task<EvmReceipt?> ReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken);
+    Task<EvmReceipt?> GetReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken);
 
     /// <summary>Returns the number of the latest block.</summary>
-    Task<ulong> BlockNumberAsync(CancellationToken cancellationToken);
+    Task<ulong> GetBlockNumberAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the hash of the block with the specified number, or null if there is no such block.</summary>
-    Task<byte[]?> BlockHashAsync(ulong number, CancellationToken cancellationToken);
+    Task<byte[]?> GetBlockHashAsync(ulong number, CancellationToken cancellationToken);
 }
 
 /// <summary>The EIP-1559 gas price.</summary>

@@ -5,9 +5,9 @@ namespace Hyperspace.Actors.Chain;
 /// <summary>Converts a contract's revert data to a readable message.</summary>
 internal static class RevertReason
 {
-    private const int MaxText = 200;
+    private const int MaxMessageLength = 200;
 
-    private static readonly Dictionary<string, string> Known = (
+    private static readonly Dictionary<string, string> EscrowErrors = (
         (string[])
             [
                 "AmountExceedsDeposit()",
@@ -26,13 +26,13 @@ internal static class RevertReason
                 "TransferFailed()",
                 "ZeroDeposit()",
             ]
-    ).ToDictionary(name => Convert.ToHexStringLower(Abi.Selector(name)), name => name[..^2]);
+    ).ToDictionary(name => Convert.ToHexStringLower(Abi.GetSelector(name)), name => name[..^2]);
 
     /// <summary>
     /// Decodes revert data. Returns the message of <c>Error(string)</c>, the code of <c>Panic(uint256)</c>, the name of an escrow error, or the selector of an
     /// unknown error.
     /// </summary>
-    public static string Of(ReadOnlySpan<byte> data)
+    public static string Decode(ReadOnlySpan<byte> data)
     {
         if (data.Length < 4)
         {
@@ -44,9 +44,9 @@ internal static class RevertReason
         {
             return selector switch
             {
-                "08c379a0" => Text(data[4..]),
+                "08c379a0" => DecodeString(data[4..]),
                 "4e487b71" => $"panic {new AbiWords(data[4..]).UInt256(0)}",
-                _ => Known.TryGetValue(selector, out var name) ? name : $"error 0x{selector}",
+                _ => EscrowErrors.TryGetValue(selector, out var name) ? name : $"error 0x{selector}",
             };
         }
         catch (FormatException)
@@ -55,7 +55,7 @@ internal static class RevertReason
         }
     }
 
-    private static string Text(ReadOnlySpan<byte> arguments)
+    private static string DecodeString(ReadOnlySpan<byte> arguments)
     {
         var words = new AbiWords(arguments);
         var length = words.UInt64(1);
@@ -64,7 +64,7 @@ internal static class RevertReason
             throw new FormatException("The revert data is not an ABI-encoded string.");
         }
 
-        var text = Encoding.UTF8.GetString(arguments.Slice(64, (int)Math.Min(length, MaxText)));
+        var text = Encoding.UTF8.GetString(arguments.Slice(64, (int)Math.Min(length, MaxMessageLength)));
         return new string([.. text.Select(c => char.IsControl(c) ? ' ' : c)]);
     }
 }

@@ -15,16 +15,16 @@ internal static class RpcValue
 
     /// <summary>Parses a data value from a JSON-RPC result.</summary>
     /// <exception cref="IOException">The value is not valid data or does not have the expected size.</exception>
-    public static byte[] Read(JsonElement answer, int? size = null) =>
-        answer.ValueKind == JsonValueKind.String && Hex.TryParse(answer.GetString(), out var data) && (size is null || data.Length == size)
+    public static byte[] ReadData(JsonElement result, int? size = null) =>
+        result.ValueKind == JsonValueKind.String && Hex.TryParse(result.GetString(), out var data) && (size is null || data.Length == size)
             ? data
             : throw new IOException("The node returned an invalid value: expected hex data of the requested size.");
 
     /// <summary>Parses a quantity from a JSON-RPC result.</summary>
     /// <exception cref="IOException">The value is not a valid quantity of at most 256 bits.</exception>
-    public static BigInteger ReadQuantity(JsonElement answer)
+    public static BigInteger ReadQuantity(JsonElement result)
     {
-        var text = answer.ValueKind == JsonValueKind.String ? answer.GetString()! : "";
+        var text = result.ValueKind == JsonValueKind.String ? result.GetString()! : "";
         var digits = text.StartsWith("0x", StringComparison.Ordinal) ? text[2..] : "";
         return digits.Length is > 0 and <= MaxQuantityDigits && digits.All(char.IsAsciiHexDigit) && (digits.Length == 1 || digits[0] != '0')
             ? BigInteger.Parse("0" + digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
@@ -33,8 +33,8 @@ internal static class RpcValue
 
     /// <summary>Parses a quantity of at most 64 bits from a JSON-RPC result.</summary>
     /// <exception cref="IOException">The value is not a valid quantity of at most 64 bits.</exception>
-    public static ulong ReadUInt64(JsonElement answer) =>
-        ReadQuantity(answer) is var quantity && quantity <= ulong.MaxValue
+    public static ulong ReadUInt64(JsonElement result) =>
+        ReadQuantity(result) is var quantity && quantity <= ulong.MaxValue
             ? (ulong)quantity
             : throw new IOException("The node returned a quantity that exceeds 64 bits.");
 }

@@ -6,22 +6,22 @@ namespace Hyperspace.Actors.Chain;
 /// <summary>Encodes calls to an ERC-20 token that supports EIP-3009. Signatures are 65 bytes (<c>r ‖ s ‖ v</c>).</summary>
 internal static class TokenCalls
 {
-    public static byte[] BalanceOf(ReadOnlySpan<byte> owner) => Abi.Call("balanceOf(address)", owner.ToArray());
+    public static byte[] BalanceOf(ReadOnlySpan<byte> owner) => Abi.EncodeCall("balanceOf(address)", owner.ToArray());
 
     public static byte[] Allowance(ReadOnlySpan<byte> owner, ReadOnlySpan<byte> spender) =>
-        Abi.Call("allowance(address,address)", owner.ToArray(), spender.ToArray());
+        Abi.EncodeCall("allowance(address,address)", owner.ToArray(), spender.ToArray());
 
-    public static byte[] Approve(ReadOnlySpan<byte> spender, BigInteger value) => Abi.Call("approve(address,uint256)", spender.ToArray(), value);
+    public static byte[] Approve(ReadOnlySpan<byte> spender, BigInteger value) => Abi.EncodeCall("approve(address,uint256)", spender.ToArray(), value);
 
-    public static byte[] Transfer(ReadOnlySpan<byte> to, BigInteger value) => Abi.Call("transfer(address,uint256)", to.ToArray(), value);
+    public static byte[] Transfer(ReadOnlySpan<byte> to, BigInteger value) => Abi.EncodeCall("transfer(address,uint256)", to.ToArray(), value);
 
     /// <summary>Encodes a call that returns whether an authorization has been used or canceled.</summary>
     public static byte[] AuthorizationState(ReadOnlySpan<byte> authorizer, ReadOnlySpan<byte> nonce) =>
-        Abi.Call("authorizationState(address,bytes32)", authorizer.ToArray(), nonce.ToArray());
+        Abi.EncodeCall("authorizationState(address,bytes32)", authorizer.ToArray(), nonce.ToArray());
 
     /// <summary>Encodes a call that executes an authorized transfer. Any account can send the transaction.</summary>
     public static byte[] TransferWithAuthorization(TransferAuthorization authorization, ReadOnlySpan<byte> signature) =>
-        Abi.Call(
+        Abi.EncodeCall(
             "transferWithAuthorization(address,address,uint256,uint256,uint256,bytes32,uint8,bytes32,bytes32)",
             authorization.From.ToArray(),
             authorization.To.ToArray(),

@@ -35,12 +35,12 @@ public class AbiTests
     [Fact]
     public void Arguments_that_do_not_match_their_types_are_rejected_instead_of_padded()
     {
-        Assert.Throws<ArgumentException>(() => Abi.Call("f(address)", Filled(1, 19)));
-        Assert.Throws<ArgumentException>(() => Abi.Call("f(bytes32)", Filled(1, 31)));
-        Assert.Throws<ArgumentException>(() => Abi.Call("f(bytes32,uint8)", Filled(1, 32)));
-        Assert.Throws<ArgumentException>(() => Abi.Call("f(bytes32)", 1));
-        Assert.Throws<AbiEncodingException>(() => Abi.Call("f(uint128)", BigInteger.One << 128));
-        Assert.Throws<AbiEncodingException>(() => Abi.Call("f(uint256)", BigInteger.MinusOne));
+        Assert.Throws<ArgumentException>(() => Abi.EncodeCall("f(address)", Filled(1, 19)));
+        Assert.Throws<ArgumentException>(() => Abi.EncodeCall("f(bytes32)", Filled(1, 31)));
+        Assert.Throws<ArgumentException>(() => Abi.EncodeCall("f(bytes32,uint8)", Filled(1, 32)));
+        Assert.Throws<ArgumentException>(() => Abi.EncodeCall("f(bytes32)", 1));
+        Assert.Throws<AbiEncodingException>(() => Abi.EncodeCall("f(uint128)", BigInteger.One << 128));
+        Assert.Throws<AbiEncodingException>(() => Abi.EncodeCall("f(uint256)", BigInteger.MinusOne));
     }
 
     private static byte[] Filled(byte with, int length) => [.. Enumerable.Repeat(with, length)];

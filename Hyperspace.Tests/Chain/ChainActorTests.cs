@@ -17,11 +17,11 @@ public sealed class ChainActorTests
 {
     private static readonly byte[] Minted = Enumerable.Repeat((byte)0xaa, 20).ToArray();
 
-    private static readonly ChainTimes Quick = new()
+    private static readonly ChainPollingOptions Quick = new()
     {
-        Interval = TimeSpan.FromMilliseconds(20),
-        ResendAfter = TimeSpan.FromMilliseconds(100),
-        BumpAfter = TimeSpan.FromHours(1),
+        PollInterval = TimeSpan.FromMilliseconds(20),
+        ResendInterval = TimeSpan.FromMilliseconds(100),
+        FeeBumpDelay = TimeSpan.FromHours(1),
     };
 
     [SkippableFact]
@@ -85,7 +85,7 @@ public sealed class ChainActorTests
     [SkippableFact]
     public async Task Underpriced_transaction_is_replaced_with_the_same_nonce()
     {
-        await using var on = await StartAsync(confirmations: 0, Quick with { BumpAfter = TimeSpan.FromMilliseconds(100) });
+        await using var on = await StartAsync(confirmations: 0, Quick with { FeeBumpDelay = TimeSpan.FromMilliseconds(100) });
         await on.Chain.AskAsync("evm_setAutomine", false);
         await on.SubmitAsync("a");
         var hash = (
@@ -118,7 +118,7 @@ public sealed class ChainActorTests
     [SkippableFact]
     public async Task Each_intent_is_executed_once_when_the_node_loses_requests_and_responses()
     {
-        await using var on = await StartAsync(confirmations: 1, Quick with { BumpAfter = TimeSpan.FromMilliseconds(50) }, node => new UnclearNode(node));
+        await using var on = await StartAsync(confirmations: 1, Quick with { FeeBumpDelay = TimeSpan.FromMilliseconds(50) }, node => new UnclearNode(node));
         var ids = Enumerable.Range(0, 12).Select(i => "mint-" + i).ToList();
         await Task.WhenAll(ids.Select(on.SubmitAsync));
         await on.MineUntilAsync(ids[5]);
@@ -146,7 +146,7 @@ public sealed class ChainActorTests
     private static PeerIdentity Identity(IServiceProvider services) =>
         IdentityStore.LoadOrCreate(services.GetRequiredService<PeerOptions>().DataDirectory, services.GetRequiredService<TimeProvider>());
 
-    private static async Task<Running> StartAsync(int confirmations, ChainTimes? times = null, Func<IEvmNode, IEvmNode>? wrap = null)
+    private static async Task<Running> StartAsync(int confirmations, ChainPollingOptions? times = null, Func<IEvmNode, IEvmNode>? wrap = null)
     {
         var chain = await LocalChain.StartAsync(808080, confirmations);
         var engine = await EngineFixture.StartAsync(
@@ -165,7 +165,7 @@ public sealed class ChainActorTests
     private sealed record Running(LocalChain Chain, EngineFixture Engine) : IAsyncDisposable
     {
         public ChainCommands.Submit Submit(string id) =>
-            new(id, Chain.Options.ChainId, Hex.Of(Chain.Options.Token.Address.Span), Hex.Of(Abi.Call("mint(address,uint256)", Minted, 1)));
+            new(id, Chain.Options.ChainId, Hex.Of(Chain.Options.Token.Address.Span), Hex.Of(Abi.EncodeCall("mint(address,uint256)", Minted, 1)));
 
         public Task<ChainIntentView> SubmitAsync(string id) => AskAsync<ChainIntentView>(Submit(id));
 
@@ -176,7 +176,7 @@ public sealed class ChainActorTests
         public async Task<System.Numerics.BigInteger> MintedAsync() => await Chain.TokensOfAsync(Minted);
 
         public Task<ulong> NonceAsync() =>
-            Chain.Node.TransactionCountAsync(Engine.Services.GetRequiredService<PeerIdentity>().Wallet.Address, pending: false, default);
+            Chain.Node.GetTransactionCountAsync(Engine.Services.GetRequiredService<PeerIdentity>().Wallet.Address, pending: false, default);
 
         /// <summary>Returns whether the node has the transaction but has not mined it yet.</summary>
         public async Task<bool> IsWaitingAsync(string hash) =>
@@ -202,7 +202,7 @@ public sealed class ChainActorTests
 
     private sealed class Wrapped(IEvmNodes nodes, Func<IEvmNode, IEvmNode> wrap) : IEvmNodes
     {
-        public IEvmNode? NodeOf(ulong chainId) => nodes.NodeOf(chainId) is { } node ? wrap(node) : null;
+        public IEvmNode? FindNode(ulong chainId) => nodes.FindNode(chainId) is { } node ? wrap(node) : null;
     }
 
     /// <summary>A node that randomly loses requests and responses when it is sent a transaction.</summary>
@@ -220,10 +220,10 @@ public sealed class ChainActorTests
             CancellationToken cancellationToken
         ) => node.EstimateGasAsync(from, to, data, cancellationToken);
 
-        public Task<GasPrice> GasPriceAsync(CancellationToken cancellationToken) => node.GasPriceAsync(cancellationToken);
+        public Task<GasPrice> GetGasPriceAsync(CancellationToken cancellationToken) => node.GetGasPriceAsync(cancellationToken);
 
-        public Task<ulong> TransactionCountAsync(ReadOnlyMemory<byte> address, bool pending, CancellationToken cancellationToken) =>
-            node.TransactionCountAsync(address, pending, cancellationToken);
+        public Task<ulong> GetTransactionCountAsync(ReadOnlyMemory<byte> address, bool pending, CancellationToken cancellationToken) =>
+            node.GetTransactionCountAsync(address, pending, cancellationToken);
 
         public async Task SendRawTransactionAsync(ReadOnlyMemory<byte> raw, CancellationToken cancellationToken)
         {
@@ -245,11 +245,11 @@ public sealed class ChainActorTests
             }
         }
 
-        public Task<EvmReceipt?> ReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken) =>
-            node.ReceiptAsync(transactionHash, cancellationToken);
+        public Task<EvmReceipt?> GetReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken) =>
+            node.GetReceiptAsync(transactionHash, cancellationToken);
 
-        public Task<ulong> BlockNumberAsync(CancellationToken cancellationToken) => node.BlockNumberAsync(cancellationToken);
+        public Task<ulong> GetBlockNumberAsync(CancellationToken cancellationToken) => node.GetBlockNumberAsync(cancellationToken);
 
-        public Task<byte[]?> BlockHashAsync(ulong number, CancellationToken cancellationToken) => node.BlockHashAsync(number, cancellationToken);
+        public Task<byte[]?> GetBlockHashAsync(ulong number, CancellationToken cancellationToken) => node.GetBlockHashAsync(number, cancellationToken);
     }
 }

@@ -11,7 +11,7 @@ namespace Hyperspace.Tests.Chain;
 /// </summary>
 public class ChainStateTests
 {
-    private static readonly ChainTimes Times = new();
+    private static readonly ChainPollingOptions Times = new();
 
     [Property(MaxTest = 400)]
     public void Each_intent_is_eventually_executed_exactly_once(int seed)
@@ -38,7 +38,7 @@ public class ChainStateTests
         state = state.Apply(new ChainEvents.Rejected("close-1", "no", DateTimeOffset.UnixEpoch));
         Assert.Equal((null, null), state.Decide(submit, chains, DateTimeOffset.UnixEpoch));
         Assert.Equal(ErrorCodes.Conflict, state.Decide(submit with { To = "0x" + new string('2', 40) }, chains, DateTimeOffset.UnixEpoch).Refusal!.Code);
-        Assert.Equal(ChainIntentStatus.Rejected, state.Find("close-1")!.View().Status);
+        Assert.Equal(ChainIntentStatus.Rejected, state.Find("close-1")!.ToView().Status);
     }
 
     [Theory]
@@ -109,7 +109,7 @@ public class ChainStateTests
         state = state.Apply(submitted!);
         ChainDecision Look(ulong head, ulong count)
         {
-            var asked = state.Ask(OneChain.Id)!;
+            var asked = state.CreateQuery(OneChain.Id)!;
             var decision = state.Decide(
                 asked,
                 new ChainQueryResult(
@@ -138,7 +138,7 @@ public class ChainStateTests
         Assert.Empty(Look(142, 1).Events);
         Assert.Empty(Look(142 + 65, 1).Events);
         Assert.IsType<ChainEvents.Rejected>(Assert.Single(Look(142 + 66, 1).Events));
-        Assert.Null(state.Ask(OneChain.Id));
+        Assert.Null(state.CreateQuery(OneChain.Id));
     }
 
     [Fact]
@@ -247,7 +247,7 @@ public class ChainStateTests
         /// <param name="lost">The message to lose: 0 for the transaction, 1 for the node's response.</param>
         public void Round(int crash = 0, int lost = 2)
         {
-            if (_state.Ask(OneChain.Id) is not { } questions)
+            if (_state.CreateQuery(OneChain.Id) is not { } questions)
             {
                 return;
             }
@@ -274,7 +274,7 @@ public class ChainStateTests
             foreach (var id in decision.Send)
             {
                 var answer = lost == 0 ? "no answer" : _chain.Send(_state.Find(id)!.Signed[^1].Raw);
-                _state = _state.Sent(id, _now, lost == 1 ? "no answer" : answer);
+                _state = _state.MarkSent(id, _now, lost == 1 ? "no answer" : answer);
                 if (crash == 3)
                 {
                     Restart();

@@ -29,11 +29,11 @@ public sealed class EvmRpcTests
         using var rpc = new EvmRpc(node.Options);
         if (error is null)
         {
-            Assert.Equal(16UL, await rpc.BlockNumberAsync(default));
+            Assert.Equal(16UL, await rpc.GetBlockNumberAsync(default));
             return;
         }
 
-        var failed = await Assert.ThrowsAnyAsync<IOException>(() => rpc.BlockNumberAsync(default));
+        var failed = await Assert.ThrowsAnyAsync<IOException>(() => rpc.GetBlockNumberAsync(default));
         Assert.Contains(error, failed.Message, StringComparison.Ordinal);
         Assert.DoesNotContain(Secret, failed.ToString(), StringComparison.OrdinalIgnoreCase);
     }
@@ -43,7 +43,7 @@ public sealed class EvmRpcTests
     {
         await using var node = new OddNode(id => $$"""{"jsonrpc":"2.0","id":{{id}},"result":"0x1"}""", chainId: 5);
         using var rpc = new EvmRpc(node.Options);
-        Assert.Contains("serves chain 5", (await Assert.ThrowsAsync<IOException>(() => rpc.BlockNumberAsync(default))).Message, StringComparison.Ordinal);
+        Assert.Contains("serves chain 5", (await Assert.ThrowsAsync<IOException>(() => rpc.GetBlockNumberAsync(default))).Message, StringComparison.Ordinal);
         Assert.Equal(1, node.Asked);
     }
 
@@ -52,26 +52,26 @@ public sealed class EvmRpcTests
     {
         var node = new OddNode(id => new string(' ', 2 * 1024 * 1024) + id);
         using var endless = new EvmRpc(node.Options);
-        Assert.DoesNotContain(Secret, (await Assert.ThrowsAsync<IOException>(() => endless.BlockNumberAsync(default))).ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain(Secret, (await Assert.ThrowsAsync<IOException>(() => endless.GetBlockNumberAsync(default))).ToString(), StringComparison.Ordinal);
         await node.DisposeAsync();
         using var away = new EvmRpc(node.Options);
-        var gone = await Assert.ThrowsAsync<IOException>(() => away.BlockNumberAsync(default));
+        var gone = await Assert.ThrowsAsync<IOException>(() => away.GetBlockNumberAsync(default));
         Assert.Contains("is unreachable", gone.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("127.0.0.1", gone.Message, StringComparison.Ordinal);
         await using var silent = new OddNode(_ => null);
         using var waiting = new EvmRpc(silent.Options, TimeSpan.FromMilliseconds(100));
-        Assert.Contains("did not respond within", (await Assert.ThrowsAsync<IOException>(() => waiting.BlockNumberAsync(default))).Message, StringComparison.Ordinal);
+        Assert.Contains("did not respond within", (await Assert.ThrowsAsync<IOException>(() => waiting.GetBlockNumberAsync(default))).Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Revert_reason_is_decoded_from_any_bytes()
     {
-        Assert.Equal("NotPayee", RevertReason.Of(Abi.Selector("NotPayee()")));
-        Assert.Equal("too late", RevertReason.Of([.. Convert.FromHexString("08c379a0"), .. Abi.Encode("string", "too late")]));
-        Assert.Equal("panic 17", RevertReason.Of([.. Convert.FromHexString("4e487b71"), .. new byte[31], 17]));
-        Assert.Equal("error 0x01020304", RevertReason.Of([1, 2, 3, 4]));
-        Assert.Equal("error 0x08c379a0", RevertReason.Of([.. Convert.FromHexString("08c379a0"), .. new byte[31], 32, .. Enumerable.Repeat((byte)255, 32)]));
-        Assert.Equal("reverted without a reason", RevertReason.Of([]));
+        Assert.Equal("NotPayee", RevertReason.Decode(Abi.GetSelector("NotPayee()")));
+        Assert.Equal("too late", RevertReason.Decode([.. Convert.FromHexString("08c379a0"), .. Abi.Encode("string", "too late")]));
+        Assert.Equal("panic 17", RevertReason.Decode([.. Convert.FromHexString("4e487b71"), .. new byte[31], 17]));
+        Assert.Equal("error 0x01020304", RevertReason.Decode([1, 2, 3, 4]));
+        Assert.Equal("error 0x08c379a0", RevertReason.Decode([.. Convert.FromHexString("08c379a0"), .. new byte[31], 32, .. Enumerable.Repeat((byte)255, 32)]));
+        Assert.Equal("reverted without a reason", RevertReason.Decode([]));
     }
 
     /// <summary>A node that returns its chain ID and otherwise a scripted response. A null response leaves the request unanswered.</summary>

@@ -45,7 +45,7 @@ internal sealed record EscrowChannelFixture(
         );
         var id = await chain.Node.CallAsync(
             at.Escrow,
-            Abi.Call(
+            Abi.EncodeCall(
                 "computeChannelId(address,address,address,bytes32,address)",
                 at.Payer.Address.ToArray(),
                 at.Payee.Address.ToArray(),
@@ -94,7 +94,7 @@ internal sealed record EscrowChannelFixture(
         Payer.SignDigest(Digest(cumulative, chainId, escrow, domain, id));
 
     public async Task<EscrowChannel> ChannelAsync() =>
-        await Chain.Reader.ChannelAsync(Escrow, Id, default) ?? throw new InvalidOperationException("The channel was never opened.");
+        await Chain.Reader.GetChannelAsync(Escrow, Id, default) ?? throw new InvalidOperationException("The channel was never opened.");
 
     public Task<BigInteger> TokensOfPayer() => Chain.TokensOfAsync(Payer.Address);
 

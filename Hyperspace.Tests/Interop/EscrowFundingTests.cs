@@ -97,7 +97,7 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
             "authorization is expired",
             await at.PayeeIsRefused(EscrowCalls.OpenWithAuthorization(at.Payee.Address.Span, at.Token.Span, at.Salt, at.Signer.Span, late, signature))
         );
-        Assert.Null(await chain.Reader.ChannelAsync(at.Escrow, at.Id, default));
+        Assert.Null(await chain.Reader.GetChannelAsync(at.Escrow, at.Id, default));
     }
 
     [SkippableFact]
@@ -106,19 +106,19 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
         var chain = await anvil.ChainAsync(808080);
         var at = await EscrowChannelFixture.PrepareAsync(chain, "hostile");
         var token = (await chain.SendAsync(at.Payer, ReadOnlyMemory<byte>.Empty, Contracts.BytecodeOf("HostileToken"))).Contract!.Value;
-        await at.PayerSends(Abi.Call("mint(address,uint256)", token.ToArray(), 1000), token);
-        byte[] Act(byte[] data) => Abi.Call("act(address,bytes)", at.Escrow.ToArray(), data);
+        await at.PayerSends(Abi.EncodeCall("mint(address,uint256)", token.ToArray(), 1000), token);
+        byte[] Act(byte[] data) => Abi.EncodeCall("act(address,bytes)", at.Escrow.ToArray(), data);
         var open = EscrowCalls.Open(at.Payee.Address.Span, token.Span, 100, at.Salt, at.Signer.Span);
 
-        await at.PayerSends(Abi.Call("setFee(uint256)", 1), token);
+        await at.PayerSends(Abi.EncodeCall("setFee(uint256)", 1), token);
         Assert.Equal("TransferFailed", await at.PayerIsRefused(Act(open), token));
-        await at.PayerSends(Abi.Call("setFee(uint256)", 0), token);
+        await at.PayerSends(Abi.EncodeCall("setFee(uint256)", 0), token);
         await at.PayerSends(Act(open), token);
 
         // The token contract is also the payer. It reenters the escrow to withdraw again during its refund.
         var id = await chain.Node.CallAsync(
             at.Escrow,
-            Abi.Call(
+            Abi.EncodeCall(
                 "computeChannelId(address,address,address,bytes32,address)",
                 token.ToArray(),
                 at.Payee.Address.ToArray(),
@@ -130,11 +130,11 @@ public sealed class EscrowFundingTests(AnvilPartner anvil) : IClassFixture<Anvil
         );
         await at.PayerSends(Act(EscrowCalls.RequestClose(id)), token);
         await at.PayerSends(Act(EscrowCalls.Open(at.Payee.Address.Span, token.Span, 300, new byte[32], at.Signer.Span)), token);
-        await at.PayerSends(Abi.Call("setCallback(address,bytes)", at.Escrow.ToArray(), EscrowCalls.Withdraw(id)), token);
+        await at.PayerSends(Abi.EncodeCall("setCallback(address,bytes)", at.Escrow.ToArray(), EscrowCalls.Withdraw(id)), token);
         await at.PayeeSends(EscrowCalls.Close(id, 0, []));
-        Assert.False(new AbiWords(await chain.Node.CallAsync(token, Abi.Call("succeeded()"), default)).Bool(0));
-        var answer = await chain.Node.CallAsync(token, Abi.Call("answer()"), default);
-        Assert.Equal("Reentered", RevertReason.Of(answer.AsSpan(64, 4)));
+        Assert.False(new AbiWords(await chain.Node.CallAsync(token, Abi.EncodeCall("succeeded()"), default)).Bool(0));
+        var answer = await chain.Node.CallAsync(token, Abi.EncodeCall("answer()"), default);
+        Assert.Equal("Reentered", RevertReason.Decode(answer.AsSpan(64, 4)));
         Assert.Equal(300, (int)new AbiWords(await chain.Node.CallAsync(token, TokenCalls.BalanceOf(at.Escrow.Span), default)).UInt256(0));
     }
 

@@ -147,11 +147,11 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
             }
         )
         {
-            var separator = await chain.Node.CallAsync(escrow, Abi.Call("domainSeparator()"), default);
+            var separator = await chain.Node.CallAsync(escrow, Abi.EncodeCall("domainSeparator()"), default);
             Assert.Equal(new TypedDataDomain(domain, "1", chainId, escrow.ToArray()).Separator(), separator);
             Assert.Equal(
                 EscrowCalls.CloseGraceSeconds,
-                (ulong)new BigInteger(await chain.Node.CallAsync(escrow, Abi.Call("CLOSE_GRACE_PERIOD()"), default), true, true)
+                (ulong)new BigInteger(await chain.Node.CallAsync(escrow, Abi.EncodeCall("CLOSE_GRACE_PERIOD()"), default), true, true)
             );
         }
 

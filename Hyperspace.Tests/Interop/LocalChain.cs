@@ -134,7 +134,7 @@ internal sealed class LocalChain : IAsyncDisposable
         {
             var minter = Secp256k1Wallet.FromPrivateKey(Keccak256.Hash("minter"u8));
             await AskAsync("anvil_setBalance", Hex.Of(minter.Address.Span), "0x56bc75e2d63100000");
-            Assert.True((await SendAsync(minter, Options.Token.Address, Abi.Call("mint(address,uint256)", address.ToArray(), tokens))).Succeeded);
+            Assert.True((await SendAsync(minter, Options.Token.Address, Abi.EncodeCall("mint(address,uint256)", address.ToArray(), tokens))).Succeeded);
         }
     }
 
@@ -157,7 +157,7 @@ internal sealed class LocalChain : IAsyncDisposable
     }
 
     /// <summary>Returns an account's token balance in base units.</summary>
-    public Task<BigInteger> TokensOfAsync(ReadOnlyMemory<byte> address) => Reader.TokenBalanceAsync(address, default);
+    public Task<BigInteger> TokensOfAsync(ReadOnlyMemory<byte> address) => Reader.GetTokenBalanceAsync(address, default);
 
     /// <summary>
     /// Signs and sends a transaction and waits for its receipt. The wallet must have no other transaction in flight. If the contract reverts, gas estimation
@@ -166,10 +166,10 @@ internal sealed class LocalChain : IAsyncDisposable
     public async Task<EvmReceipt> SendAsync(IWallet from, ReadOnlyMemory<byte> to, byte[] data)
     {
         var gas = await _rpc.EstimateGasAsync(from.Address, to, data, default);
-        var price = await _rpc.GasPriceAsync(default);
+        var price = await _rpc.GetGasPriceAsync(default);
         var transaction = new Eip1559Transaction(
             Options.ChainId,
-            await _rpc.TransactionCountAsync(from.Address, pending: true, default),
+            await _rpc.GetTransactionCountAsync(from.Address, pending: true, default),
             price.PriorityFee,
             (2 * price.BaseFee) + price.PriorityFee,
             gas * 2,
@@ -179,7 +179,7 @@ internal sealed class LocalChain : IAsyncDisposable
         await _rpc.SendRawTransactionAsync(transaction.Raw, default);
         for (var waiting = Stopwatch.StartNew(); waiting.Elapsed < ReceiptTimeout; await Task.Delay(ReceiptInterval))
         {
-            if (await _rpc.ReceiptAsync(transaction.Hash, default) is { } receipt)
+            if (await _rpc.GetReceiptAsync(transaction.Hash, default) is { } receipt)
             {
                 return receipt;
             }
@@ -202,7 +202,7 @@ internal sealed class LocalChain : IAsyncDisposable
     public async Task<ulong> NowAsync() => RpcValue.ReadUInt64((await AskAsync("eth_getBlockByNumber", "latest", false)).GetProperty("timestamp"));
 
     /// <summary>Calls any JSON-RPC method on anvil.</summary>
-    public Task<JsonElement> AskAsync(string method, params object[] arguments) => _rpc.AskAsync(method, default, arguments);
+    public Task<JsonElement> AskAsync(string method, params object[] arguments) => _rpc.InvokeAsync(method, default, arguments);
 
     private async Task DeployAsync()
     {

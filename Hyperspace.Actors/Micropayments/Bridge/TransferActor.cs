@@ -85,7 +85,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             try
             {
                 using var deadline = new CancellationTokenSource(AskTimeout);
-                var has = await chain.TokenBalanceAsync(_wallet, deadline.Token);
+                var has = await chain.GetTokenBalanceAsync(_wallet, deadline.Token);
                 if (has < needed)
                 {
                     return new Refusal(

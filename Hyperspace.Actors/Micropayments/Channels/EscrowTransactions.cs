@@ -88,7 +88,7 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
 
         try
         {
-            return (await chain.ChannelAsync(terms.Escrow.Memory, ChannelIds.Of(terms), deadline).ConfigureAwait(false), null);
+            return (await chain.GetChannelAsync(terms.Escrow.Memory, ChannelIds.Of(terms), deadline).ConfigureAwait(false), null);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -76,7 +76,7 @@ internal sealed partial class PayeeChannelActor
             using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
             return new EscrowRead(
                 command,
-                await chain.ChannelAsync(terms.Escrow.Memory, ChannelIds.ToBytes(State.ChannelId), deadline.Token).ConfigureAwait(false)
+                await chain.GetChannelAsync(terms.Escrow.Memory, ChannelIds.ToBytes(State.ChannelId), deadline.Token).ConfigureAwait(false)
             );
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)

@@ -45,7 +45,7 @@ internal sealed class PayerFunds(IChains chains, TimeProvider time)
         using var timeout = new CancellationTokenSource(ReadTimeout, time);
         try
         {
-            var units = await reader.TokenBalanceAsync(Hex.Parse(payer), timeout.Token).ConfigureAwait(false);
+            var units = await reader.GetTokenBalanceAsync(Hex.Parse(payer), timeout.Token).ConfigureAwait(false);
             return units > Amount.MaxMicroUnits ? Amount.MaxMicroUnits : (ulong)units;
         }
         catch (OperationCanceledException e)

@@ -56,7 +56,7 @@ public sealed class TransferTests
             (9_400, 0),
             ((int)await on.Second.TokensOfAsync(ChannelPair.Payer.Wallet.Address), (int)await on.Second.TokensOfAsync(ChannelPair.Payee.Wallet.Address))
         );
-        var escrowed = await on.Second.Reader.ChannelAsync(on.Second.Options.Escrow!.Value, ChannelIds.ToBytes(done.NewChannelId!.Value), default);
+        var escrowed = await on.Second.Reader.GetChannelAsync(on.Second.Options.Escrow!.Value, ChannelIds.ToBytes(done.NewChannelId!.Value), default);
         Assert.Equal<UInt128>(600, escrowed!.Deposit);
 
         // Payments between the same peers continue over the new channel.
@@ -125,7 +125,7 @@ public sealed class TransferTests
             return EngineFixture.StartAsync(
                 builder =>
                     builder
-                        .WithChains(new ChainTimes { Interval = TimeSpan.FromMilliseconds(50) })
+                        .WithChains(new ChainPollingOptions { PollInterval = TimeSpan.FromMilliseconds(50) })
                         .WithMicropayments(new PayerTimes { MinBackoff = TimeSpan.FromMilliseconds(50), MaxBackoff = TimeSpan.FromMilliseconds(200) })
                         .WithChannelsOnChain(
                             new PeerOptions { DataDirectory = "", Chains = options },

@@ -30,13 +30,13 @@ internal sealed class FakeChain(ChainOptions options) : IChains, IChainReader
 
     public IChainReader? Find(ulong chainId) => chainId == options.ChainId ? this : null;
 
-    public Task<BigInteger> TokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) =>
+    public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) =>
         IsDown ? throw new IOException("down") : Task.FromResult(Balance);
 
     public Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken) =>
         Task.FromResult(false);
 
-    public Task<EscrowChannel?> ChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
+    public Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
         IsDown ? throw new IOException("down") : Task.FromResult(Channel);
 
     /// <summary>The props of the actor that handles settlement requests.</summary>

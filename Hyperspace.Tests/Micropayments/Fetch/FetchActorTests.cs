@@ -409,9 +409,9 @@ public sealed class FetchActorTests : IAsyncLifetime
             return IsDown ? throw new IOException("The chain is down.") : Task.FromResult(Used.ContainsKey(Hex.Of(nonce.Span)));
         }
 
-        public Task<BigInteger> TokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) => throw new NotSupportedException();
+        public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) => throw new NotSupportedException();
 
-        public Task<EscrowChannel?> ChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
+        public Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
     }
 }

@@ -82,7 +82,7 @@ public sealed class ChannelWatchTests
         Assert.Equal(700, await on.Channel.TokensOfPayee());
         await on.TakeAsync(1200);
         await Eventually.TrueAsync(async () => await on.Channel.TokensOfPayee() == 1200);
-        Assert.Equal(2UL, await on.Channel.Chain.Node.TransactionCountAsync(on.Wallet.Address, pending: true, default));
+        Assert.Equal(2UL, await on.Channel.Chain.Node.GetTransactionCountAsync(on.Wallet.Address, pending: true, default));
     }
 
     [SkippableFact]
@@ -125,7 +125,7 @@ public sealed class ChannelWatchTests
             var engine = await EngineFixture.StartAsync(
                 builder =>
                     builder
-                        .WithChains(new ChainTimes { Interval = TimeSpan.FromMilliseconds(50) })
+                        .WithChains(new ChainPollingOptions { PollInterval = TimeSpan.FromMilliseconds(50) })
                         .WithMicropayments()
                         .WithChannelsOnChain(new PeerOptions { DataDirectory = "", Chains = [chain.Options] }, Quick, TimeSpan.FromMilliseconds(50)),
                 services => services.AddSingleton(identity).AddSingleton(new LoopbackNetwork().Join(identity.PeerId)).AddChains(),
