@@ -19,11 +19,11 @@ public static class ApiJson
         public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options)
         {
             // Use the round-trip format and truncate it after the milliseconds, because a custom format string is parsed again for every value.
-            const int UpToMilliseconds = 23;
+            const int LengthWithMilliseconds = 23;
             Span<byte> text = stackalloc byte[32];
             value.UtcDateTime.TryFormat(text, out _, "O", CultureInfo.InvariantCulture);
-            text[UpToMilliseconds] = (byte)'Z';
-            writer.WriteStringValue(text[..(UpToMilliseconds + 1)]);
+            text[LengthWithMilliseconds] = (byte)'Z';
+            writer.WriteStringValue(text[..(LengthWithMilliseconds + 1)]);
         }
     }
 }

@@ -45,9 +45,9 @@ public sealed record HyperspaceClientOptions
 /// </summary>
 public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
 {
-    private const int Attempts = 3;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
-    private static readonly JsonSerializerOptions Requests = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+    private const int MaxAttempts = 3;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly JsonSerializerOptions RequestJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     private readonly HyperspaceClientOptions _options;
     private readonly string _dataDirectory;
@@ -66,13 +66,13 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
     {
         var type = request.GetType();
         var method = type.GetCustomAttribute<MethodAttribute>()!.Name;
-        var parameters = JsonSerializer.SerializeToNode(request, type, Requests)!.AsObject();
+        var parameters = JsonSerializer.SerializeToNode(request, type, RequestJsonOptions)!.AsObject();
         if (request is ToolInvoke { Folder: null } && _options.Folder is { } folder)
         {
             parameters["folder"] = folder;
         }
 
-        var key = KeyOf(type);
+        var key = GetIdempotencyKeyName(type);
         if (key is not null && !parameters.ContainsKey(key))
         {
             parameters[key] = Guid.CreateVersion7().ToString("N");
@@ -82,7 +82,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
 
         for (var attempt = 1; ; attempt++)
         {
-            var peer = await FindAsync(cancellationToken).ConfigureAwait(false);
+            var peer = await FindPeerAsync(cancellationToken).ConfigureAwait(false);
             try
             {
                 var reply = await SendAsync(peer, method, parameters, cancellationToken).ConfigureAwait(false);
@@ -90,10 +90,10 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
                     ? throw new HyperspaceException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>())
                     : reply["result"].Deserialize<TResult>(ApiJson.Options)!;
             }
-            catch (HttpRequestException e) when (attempt < Attempts && (isRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
+            catch (HttpRequestException e) when (attempt < MaxAttempts && (isRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
             {
                 // The peer has restarted or is still starting. The next attempt reads its address again.
-                await Task.Delay(Pause * attempt, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RetryDelay * attempt, cancellationToken).ConfigureAwait(false);
             }
             catch (HttpRequestException e)
             {
@@ -110,7 +110,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
     public void Dispose() => _http.Dispose();
 
     /// <summary>Returns the JSON name of the request's idempotency key parameter, or null if the request has no such parameter.</summary>
-    private static string? KeyOf(Type request) =>
+    private static string? GetIdempotencyKeyName(Type request) =>
         request.GetConstructors().SelectMany(c => c.GetParameters()).FirstOrDefault(p => p.IsDefined(typeof(IdempotencyKeyAttribute)))?.Name is { } name
             ? JsonNamingPolicy.CamelCase.ConvertName(name)
             : null;
@@ -134,7 +134,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
         return (await response.Content.ReadFromJsonAsync<JsonObject>(cancellationToken).ConfigureAwait(false))!;
     }
 
-    private async Task<PeerLocation> FindAsync(CancellationToken cancellationToken)
+    private async Task<PeerLocation> FindPeerAsync(CancellationToken cancellationToken)
     {
         if (PeerLocation.Read(_dataDirectory) is { } peer)
         {
@@ -143,14 +143,14 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable
 
         if (_options.Autostart)
         {
-            await StartAsync(cancellationToken).ConfigureAwait(false);
+            await StartPeerAsync(cancellationToken).ConfigureAwait(false);
         }
 
         return PeerLocation.Read(_dataDirectory)
             ?? throw new HyperspaceException($"No peer is running in {_dataDirectory}. Start a peer with 'hyperspace start --detach', or set the Autostart option.");
     }
 
-    private async Task StartAsync(CancellationToken cancellationToken)
+    private async Task StartPeerAsync(CancellationToken cancellationToken)
     {
         var start = new ProcessStartInfo(_options.Command, ["start", "--detach", "--data", _dataDirectory])
         {
