@@ -81,7 +81,7 @@ public static class EngineExtensions
             return false;
         }
 
-        PeerCluster.Of(system)!.Inbound.Receive(call, letter.Sender);
+        PeerCluster.For(system)!.Inbound.Receive(call, letter.Sender);
         return true;
     }
 }

@@ -32,7 +32,7 @@ public static class ChainExtensions
     internal static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder, ChainPollingOptions times) =>
         builder
             .WithJournalFormat("hyperspace-chain", SerializerIds.Chain, ChainJournal.Format)
-            .WithOnly<ActorKeys.Chain>("chain", (_, _, resolver) =>
+            .WithLocalSingleton<ActorKeys.Chain>("chain", (_, _, resolver) =>
                 Supervision.RestartAfterStop(
                     ActorProps.Of(() =>
                         new ChainActor(

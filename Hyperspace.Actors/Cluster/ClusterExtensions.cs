@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Cluster;
 internal static class ClusterExtensions
 {
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// Configures clustering and listens for the other processes over mutual TLS. A gateway founds the cluster, and the host's startup completes when the
@@ -37,7 +37,7 @@ internal static class ClusterExtensions
             .AddSetup(new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, TimeProvider.System)))
             .WithClustering(new ClusterOptions { LogInfo = false })
             .WithActors((system, registry) => Start(system, registry, cluster));
-        return cluster.IsGateway ? builder.AddStartup((system, _) => UpAsync(system)) : builder;
+        return cluster.IsGateway ? builder.AddStartup((system, _) => WaitUntilUpAsync(system)) : builder;
     }
 
     /// <summary>
@@ -58,8 +58,8 @@ internal static class ClusterExtensions
 
     private static async Task JoinAsync(ActorSystem system, IActorRegistry registry, Type[] keys)
     {
-        await Task.Run(KnownTypesHyperionSerializer.Prepare).ConfigureAwait(false);
-        var cluster = PeerCluster.Of(system)!;
+        await Task.Run(KnownTypesHyperionSerializer.WarmUp).ConfigureAwait(false);
+        var cluster = PeerCluster.For(system)!;
         var path = new RootActorPath(cluster.GatewayAddress) / "user" / GatewayActor.Name;
         cluster.Gateway = await system.ActorSelection(path).ResolveOne(JoinTimeout).ConfigureAwait(false);
         foreach (var key in keys)
@@ -69,13 +69,13 @@ internal static class ClusterExtensions
         }
 
         Akka.Cluster.Cluster.Get(system).Join(cluster.GatewayAddress);
-        await UpAsync(system).ConfigureAwait(false);
+        await WaitUntilUpAsync(system).ConfigureAwait(false);
     }
 
     private static void Start(ActorSystem system, IActorRegistry registry, PeerCluster cluster)
     {
         var (akka, shutdown) = (Akka.Cluster.Cluster.Get(system), CoordinatedShutdown.Get(system));
-        var members = system.ActorOf(ActorProps.Of(() => new MembersActor(cluster)), MembersActor.Name);
+        var members = system.ActorOf(ActorProps.Of(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
         cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
         cluster.Outbound.Start(system);
         if (!cluster.IsGateway)
@@ -85,7 +85,7 @@ internal static class ClusterExtensions
             // Drain calls before this member's shards are handed off.
             shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "end-calls", async () =>
             {
-                await cluster.Inbound.StopAsync(isWaitedFor: !akka.IsTerminated && akka.SelfMember.Status != MemberStatus.Down).ConfigureAwait(false);
+                await cluster.Inbound.StopAsync(shouldDrain: !akka.IsTerminated && akka.SelfMember.Status != MemberStatus.Down).ConfigureAwait(false);
                 return Akka.Done.Instance;
             });
             return;
@@ -99,12 +99,12 @@ internal static class ClusterExtensions
         {
             var removed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             akka.RegisterOnMemberRemoved(() => removed.TrySetResult());
-            await Task.WhenAll(members.Ask(new MembersActor.End(), EndTimeout), removed.Task.WaitAsync(EndTimeout)).ConfigureAwait(false);
+            await Task.WhenAll(members.Ask(new ClusterMembershipActor.Shutdown(), ShutdownTimeout), removed.Task.WaitAsync(ShutdownTimeout)).ConfigureAwait(false);
             return Akka.Done.Instance;
         });
     }
 
-    private static Task UpAsync(ActorSystem system)
+    private static Task WaitUntilUpAsync(ActorSystem system)
     {
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Akka.Cluster.Cluster.Get(system).RegisterOnMemberUp(() => up.TrySetResult());
@@ -133,7 +133,7 @@ internal static class ClusterExtensions
                 failure-detector {
                   implementation-class = "{{typeof(ConnectionFailureDetector).FullName}}, {{typeof(ConnectionFailureDetector).Assembly.GetName().Name}}"
                   heartbeat-interval = 1s
-                  acceptable-heartbeat-pause = {{(int)ClusterLimits.Silence.TotalMilliseconds - 1000}}ms
+                  acceptable-heartbeat-pause = {{(int)ClusterLimits.HeartbeatTimeout.TotalMilliseconds - 1000}}ms
                 }
                 unreachable-nodes-reaper-interval = 100ms
                 periodic-tasks-initial-delay = 10ms

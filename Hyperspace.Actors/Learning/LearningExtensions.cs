@@ -77,7 +77,7 @@ public static class LearningExtensions
                     );
                     return taskType => ActorProps.Of(() => new TaskTypeActor(taskType, services, registry));
                 },
-                EntityExtensions.IdOf<ITaskTypeMessage>(message => message.TaskType)
+                EntityExtensions.CreateIdExtractor<ITaskTypeMessage>(message => message.TaskType)
             )
             .WithEntities<FollowedTaskTypes>(
                 "followed-task-types",

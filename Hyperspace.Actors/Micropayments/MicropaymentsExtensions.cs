@@ -81,7 +81,7 @@ public static class MicropaymentsExtensions
                     );
                     return key => ActorProps.Of(() => new PayerChannelActor(ChannelKey.Parse(key), payer, registry));
                 },
-                EntityExtensions.IdOf<IPayerChannelMessage>(message => message.ChannelKey.ToString())
+                EntityExtensions.CreateIdExtractor<IPayerChannelMessage>(message => message.ChannelKey.ToString())
             )
             .WithShardedEntities<ActorKeys.PayeeChannels>(
                 "payee-channels",

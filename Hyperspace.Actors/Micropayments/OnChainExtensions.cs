@@ -34,7 +34,7 @@ public static class OnChainExtensions
     {
         builder
             .WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format)
-            .WithOnly<ActorKeys.Transfers>("channel-transfers", (_, registry, resolver) =>
+            .WithLocalSingleton<ActorKeys.Transfers>("channel-transfers", (_, registry, resolver) =>
                 Supervision.RestartAfterStop(
                     ActorProps.Of(() =>
                         new TransferActor(
@@ -51,7 +51,7 @@ public static class OnChainExtensions
             );
         return options.Chains.Count == 0
             ? builder
-            : builder.WithOnly<ActorKeys.ChannelWatch>("channel-watch", (_, registry, resolver) =>
+            : builder.WithLocalSingleton<ActorKeys.ChannelWatch>("channel-watch", (_, registry, resolver) =>
                 ActorProps.Of(() => new ChannelWatchActor(registry, new PayerId(resolver.GetService<PeerIdentity>().PeerId.ToString()), watch))
             );
     }

@@ -34,9 +34,9 @@ public static class ReputationExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
-                    if (PeerCluster.Of(system) is not null)
+                    if (PeerCluster.For(system) is not null)
                     {
-                        var write = ReadCopies.Writer(system, CopyName, CopyPause);
+                        var write = ReadCopies.CreatePublisher(system, CopyName, CopyPause);
                         resolver.GetService<CurrentTrust>().Changed = table => write(table.ToCopy);
                     }
 
@@ -73,6 +73,6 @@ public static class ReputationExtensions
     internal static AkkaConfigurationBuilder WithTrustCopy(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, _, resolver) =>
-                ReadCopies.Follow<TrustTable.Copy>(system, CopyName, copy => resolver.GetService<CurrentTrust>().Update(TrustTable.Of(copy)))
+                ReadCopies.Subscribe<TrustTable.Copy>(system, CopyName, copy => resolver.GetService<CurrentTrust>().Update(TrustTable.Of(copy)))
         );
 }

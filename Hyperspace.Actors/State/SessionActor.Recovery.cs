@@ -24,7 +24,7 @@ internal sealed partial class SessionActor
         if (_state is null)
             return;
         SetReceiveTimeout(_options.IdleAfter);
-        if (PeerCluster.Of(Context.System) is null)
+        if (PeerCluster.For(Context.System) is null)
         {
             _state.Open.Values.ToList().ForEach(Resolve);
         }
@@ -67,7 +67,7 @@ internal sealed partial class SessionActor
         _moved.IntersectWith(_state!.Open.Keys);
         if (_moved.Count == 0)
             return;
-        PeerCluster.Of(Context.System)!.Gateway.Tell(new GatewayCommands.FindEndedCalls([.. _moved]));
+        PeerCluster.For(Context.System)!.Gateway.Tell(new GatewayCommands.FindEndedCalls([.. _moved]));
         Timers.StartSingleTimer(typeof(AskGateway), new AskGateway(), _options.FirstResolveDelay);
     }
 

@@ -49,7 +49,7 @@ public static class TasksExtensions
                     var (budget, calls) = (new TaskBudget(services), new StepCalls(services, new WorkerSearch(services, network)));
                     return id => ActorProps.Of(() => new TaskActor(id, services, budget, calls));
                 },
-                EntityExtensions.IdOf<ITaskMessage>(message => message.TaskId.Value)
+                EntityExtensions.CreateIdExtractor<ITaskMessage>(message => message.TaskId.Value)
             )
             .WithActors(
                 (system, registry, resolver) =>

@@ -139,7 +139,7 @@ public static class ToolsExtensions
         var store = new CapabilityStore(peer.Time, feed.Others);
         var fetcher = new CapabilityFetcher(peer, store);
         var own = new OwnRecord(peer, catalog);
-        var cluster = PeerCluster.Of(system);
+        var cluster = PeerCluster.For(system);
         var gossip = registry.Get<ActorKeys.Gossip>();
         var pricesLog = Logging.GetLogger(system, typeof(ShownPrices));
         var prices = ShownPrices.Open(peer.Options.DataDirectory, pricesLog, share: ShownPrices.Shared.WriterFor(peer.Options, pricesLog));

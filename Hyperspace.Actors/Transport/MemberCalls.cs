@@ -12,7 +12,7 @@ internal static class MemberCalls
 {
     /// <summary>Registers the gateway's handler that makes RPC calls on behalf of members.</summary>
     public static void Serve(PeerCluster cluster, IRpc rpc) =>
-        cluster.Inbound.HandleOnce<CallPeer>(
+        cluster.Inbound.HandleUnary<CallPeer>(
             async (call, stop) =>
                 new PeerAnswer(
                     (await rpc.CallUnaryAsync(PeerId.Parse(call.Peer), call.Method, call.Payload, call.Deadline, stop).ConfigureAwait(false)).ToArray()
@@ -22,7 +22,7 @@ internal static class MemberCalls
     /// <summary>Returns a delegate that a member uses to make RPC calls through the gateway.</summary>
     public static UnaryCall ThroughGateway(ActorSystem system)
     {
-        var cluster = PeerCluster.Of(system)!;
+        var cluster = PeerCluster.For(system)!;
         return async (peer, method, payload, deadline) =>
             (
                 (PeerAnswer)

@@ -84,7 +84,7 @@ public static class TransportExtensions
                 registry.Register<ActorKeys.Connections>(system.ActorOf(ActorProps.Of(() => new ConnectionGuardian(network, loggers)), "connections"));
                 registry.Register<ActorKeys.Gossip>(system.ActorOf(ActorProps.Of(() => new GossipGuardian(pubSub, loggers)), "gossip"));
                 registry.Register<ActorKeys.Dht>(system.ActorOf(ActorProps.Of(() => new DhtGuardian(routing, loggers)), "dht"));
-                if (PeerCluster.Of(system) is { } cluster)
+                if (PeerCluster.For(system) is { } cluster)
                 {
                     MemberCalls.Serve(cluster, resolver.GetService<IRpc>());
                 }

@@ -87,13 +87,13 @@ internal sealed class ClusterProcesses : IAsyncDisposable
 
     /// <summary>Waits until all followers have joined the cluster as members that share the work.</summary>
     public Task WaitForMembersAsync() =>
-        Eventually.SeenAsync(ReadProcessesAsync, all => all.Count(process => process is { IsMember: true, IsSilent: false }) == _followers.Count, JoinTimeoutSeconds);
+        Eventually.SeenAsync(ReadProcessesAsync, all => all.Count(process => process is { IsMember: true, IsUnresponsive: false }) == _followers.Count, JoinTimeoutSeconds);
 
     /// <summary>Waits until a member is serving buyers, and returns its process ID.</summary>
     public async Task<int> FindBusyMemberAsync()
     {
-        var before = (await ReadProcessesAsync()).ToLookup(process => process.ProcessId, process => process.Served);
-        bool IsBusy(PeerMember process) => process is { IsMember: true, IsSilent: false } && process.Served > before[process.ProcessId].FirstOrDefault();
+        var before = (await ReadProcessesAsync()).ToLookup(process => process.ProcessId, process => process.ServedCallCount);
+        bool IsBusy(ProcessInfo process) => process is { IsMember: true, IsUnresponsive: false } && process.ServedCallCount > before[process.ProcessId].FirstOrDefault();
         return (await Eventually.SeenAsync(ReadProcessesAsync, all => all.Any(IsBusy), JoinTimeoutSeconds)).First(IsBusy).ProcessId;
     }
 
@@ -134,10 +134,10 @@ internal sealed class ClusterProcesses : IAsyncDisposable
             StartTimeout = Timeout.InfiniteTimeSpan,
         };
         _followers.Add(ChildPeer.StartAsync(options, _shutdown.Token), slot);
-        await Eventually.SeenAsync(ReadProcessesAsync, all => all.Count(process => !process.IsActive) == _followers.Count, JoinTimeoutSeconds);
+        await Eventually.SeenAsync(ReadProcessesAsync, all => all.Count(process => !process.IsLeader) == _followers.Count, JoinTimeoutSeconds);
     }
 
     /// <summary>Reads the process table, excluding killed processes, which stay in the table for a while.</summary>
-    private async Task<IReadOnlyList<PeerMember>> ReadProcessesAsync() =>
-        [.. (await PeerMember.ReadAsync(LocalPostgres.Parse(_database), default)).Where(process => !_terminated.Contains(process.ProcessId))];
+    private async Task<IReadOnlyList<ProcessInfo>> ReadProcessesAsync() =>
+        [.. (await ProcessInfo.ListAsync(LocalPostgres.Parse(_database), default)).Where(process => !_terminated.Contains(process.ProcessId))];
 }

@@ -22,8 +22,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
 
     private readonly string _standbyFile = Path.Combine(options.DataDirectory, StandbyFileName);
     private readonly string _urlFile = Path.Combine(options.DataDirectory, PeerLocation.UrlFileName);
-    private ApiForwarder? _forwarder;
-    private ApiForwarder? _usual;
+    private ApiRequestForwarder? _forwarder;
+    private ApiRequestForwarder? _usual;
     private bool _isTaken;
 
     /// <summary>Marks this process as a follower and, if a cluster listen address is configured, starts forwarding API connections to the leader.</summary>
@@ -41,7 +41,7 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
         try
         {
             var socket = Bind();
-            _forwarder = new ApiForwarder(socket, status, options.DataDirectory, TimeProvider.System);
+            _forwarder = new ApiRequestForwarder(socket, status, options.DataDirectory, TimeProvider.System);
             Show(new Uri($"http://{socket.LocalEndPoint}"));
         }
         catch (CommandException e)
@@ -99,8 +99,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int usualPort = Pee
 
         try
         {
-            _usual = new ApiForwarder(Bind(usualPort), options.Database!.Status, options.DataDirectory, TimeProvider.System);
-            _usual.CarryTo(own);
+            _usual = new ApiRequestForwarder(Bind(usualPort), options.Database!.Status, options.DataDirectory, TimeProvider.System);
+            _usual.ForwardToLocalApi(own);
         }
         catch (CommandException)
         {

@@ -11,11 +11,11 @@ namespace Hyperspace.Host.Process;
 /// <summary>The leader's handle on the peer's database. Holds the leader lease and copies the peer's files to the database for the next leader.</summary>
 internal sealed class PeerDatabase : IAsyncDisposable
 {
-    private readonly DatabaseLease _lease;
+    private readonly LeaderElectionLease _lease;
     private readonly string _dataDirectory;
     private FileSaver? _saver;
 
-    private PeerDatabase(DatabaseLease lease, DatabaseOptions options, string dataDirectory) =>
+    private PeerDatabase(LeaderElectionLease lease, DatabaseOptions options, string dataDirectory) =>
         (_lease, Options, _dataDirectory) = (lease, options, dataDirectory);
 
     /// <summary>The database options, including this process's term.</summary>
@@ -27,7 +27,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
     /// <summary>Waits until this process becomes the leader. Returns null if the peer stores its journals in files instead of a database.</summary>
     /// <exception cref="DatabaseException">The database cannot be used.</exception>
     /// <exception cref="CommandException">The journals are in a database, but no database is configured.</exception>
-    public static async Task<PeerDatabase?> OpenAsync(PeerOptions options, Action<PeerMember?>? standingBy, CancellationToken cancellationToken)
+    public static async Task<PeerDatabase?> OpenAsync(PeerOptions options, Action<ProcessInfo?>? standingBy, CancellationToken cancellationToken)
     {
         var mark = Path.Combine(options.DataDirectory, DatabaseOptions.MarkFile);
         if (options.Database is not { } database)
@@ -76,11 +76,11 @@ internal sealed class PeerDatabase : IAsyncDisposable
     public ValueTask DisposeAsync() => _lease.DisposeAsync();
 
     /// <summary>Waits for the leader lease, and keeps the local store files in sync with the database in the meantime.</summary>
-    private static async Task<DatabaseLease> TakeAsync(
+    private static async Task<LeaderElectionLease> TakeAsync(
         DatabaseOptions database,
         string dataDirectory,
         Replicas? replicas,
-        Action<PeerMember?>? standingBy,
+        Action<ProcessInfo?>? standingBy,
         CancellationToken cancellationToken
     )
     {
@@ -88,7 +88,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
         var following = Task.CompletedTask;
         try
         {
-            return await DatabaseLease.TakeAsync(database, dataDirectory, TimeProvider.System, StandBy, cancellationToken);
+            return await LeaderElectionLease.AcquireAsync(database, dataDirectory, TimeProvider.System, StandBy, cancellationToken);
         }
         finally
         {
@@ -96,7 +96,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
             await following;
         }
 
-        void StandBy(PeerMember? active)
+        void StandBy(ProcessInfo? active)
         {
             following = replicas?.FollowAsync(database, enough.Token, cancellationToken) ?? following;
             standingBy?.Invoke(active);

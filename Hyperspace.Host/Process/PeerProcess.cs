@@ -96,7 +96,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         int apiPort,
         LogSettings log,
         CancellationToken cancellationToken,
-        Action<PeerMember?>? standingBy = null
+        Action<ProcessInfo?>? standingBy = null
     )
     {
         try
@@ -119,7 +119,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 peer._ending = standby.DisposeAsync().AsTask();
                 return peer;
 
-                void StandBy(PeerMember? active)
+                void StandBy(ProcessInfo? active)
                 {
                     port.Forward(Console.Error.WriteLine);
                     standingBy?.Invoke(active);
@@ -219,7 +219,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             }
 
             app = Build(options, api, log, token);
-            app.MapApi(token, options.Database?.Cluster is null ? TimeSpan.Zero : ForwardingLimits.Wait);
+            app.MapApi(token, options.Database?.Cluster is null ? TimeSpan.Zero : ForwardingLimits.LeaderWaitTimeout);
             app.MapDashboard();
             app.MapMcpEndpoint();
             app.MapA2aEndpoint();

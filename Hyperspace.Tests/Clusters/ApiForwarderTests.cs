@@ -49,7 +49,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
         api.Start();
         (_active.Api, _standby.ActiveAddress) = ((IPEndPoint)api.LocalEndpoint, _active.Address);
         var port = Bind();
-        await using var forwarder = new ApiForwarder(port, _standby, _data.FullName, TimeProvider.System);
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
         using var caller = new TcpClient();
         await caller.ConnectAsync((IPEndPoint)port.LocalEndPoint!);
         var stream = caller.GetStream();
@@ -73,11 +73,11 @@ public sealed class ApiForwarderTests : IAsyncLifetime
     public async Task Readiness_probe_fails_immediately_when_there_is_no_leader()
     {
         var port = Bind();
-        await using var forwarder = new ApiForwarder(port, _standby, _data.FullName, TimeProvider.System);
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
         using var balancer = Client(port);
         var clock = Stopwatch.StartNew();
         using var answer = await balancer.GetAsync("readyz");
-        Assert.True(clock.Elapsed < ForwardingLimits.Wait);
+        Assert.True(clock.Elapsed < ForwardingLimits.LeaderWaitTimeout);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
     }
 
@@ -85,7 +85,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
     public async Task Call_waits_for_a_leader_and_then_gets_503_with_a_remedy()
     {
         var (port, time) = (Bind(), new FakeTimeProvider());
-        await using var forwarder = new ApiForwarder(port, _standby, _data.FullName, time);
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, time);
         using var agent = Client(port);
         var begun = time.GetTimestamp();
         var call = agent.PostAsync("rpc", new StringContent("{}"));
@@ -96,7 +96,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
         }
 
         using var answer = await call;
-        Assert.True(time.GetElapsedTime(begun) >= ForwardingLimits.Wait);
+        Assert.True(time.GetElapsedTime(begun) >= ForwardingLimits.LeaderWaitTimeout);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
         Assert.NotNull(answer.Headers.RetryAfter?.Delta);
         Assert.Contains("hyperspace cluster status", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
@@ -106,7 +106,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
     public async Task Waiting_and_new_calls_are_served_locally_after_the_follower_becomes_leader()
     {
         var port = Bind();
-        await using var forwarder = new ApiForwarder(port, _standby, _data.FullName, TimeProvider.System);
+        await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
         using var agent = Client(port);
         var waiting = Enumerable.Range(0, 20).Select(i => agent.GetStringAsync($"{i}")).ToList();
         var socket = await forwarder.HandOverAsync();

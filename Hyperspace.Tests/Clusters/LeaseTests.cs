@@ -244,10 +244,10 @@ public sealed class LeaseTests(PostgresServer server) : IDisposable
         }
     }
 
-    private static Task<DatabaseLease> TakeAsync(string url, string data) => TakeAsync(new DatabaseOptions(PostgresServer.Parse(url)), data);
+    private static Task<LeaderElectionLease> TakeAsync(string url, string data) => TakeAsync(new DatabaseOptions(PostgresServer.Parse(url)), data);
 
-    private static Task<DatabaseLease> TakeAsync(DatabaseOptions database, string data) =>
-        DatabaseLease.TakeAsync(database, data, TimeProvider.System, _ => { }, CancellationToken.None);
+    private static Task<LeaderElectionLease> TakeAsync(DatabaseOptions database, string data) =>
+        LeaderElectionLease.AcquireAsync(database, data, TimeProvider.System, _ => { }, CancellationToken.None);
 
     /// <summary>Creates two data directories with the same keys. The keys are copied from the first directory, whose peer has never been started.</summary>
     private void MakeTwo()

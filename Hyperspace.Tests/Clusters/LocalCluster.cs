@@ -221,7 +221,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
         public ActorSystem System => Services.GetRequiredService<ActorSystem>();
 
-        public int ChannelsOf(string region) => PeerCluster.Of(System)!.DeferringEntities.Keys.Count(entity => entity.Path.Elements.Contains(region));
+        public int ChannelsOf(string region) => PeerCluster.For(System)!.EntitiesWithPendingEvents.Keys.Count(entity => entity.Path.Elements.Contains(region));
 
         public async Task<bool> HasSessionAsync(string id) =>
             (

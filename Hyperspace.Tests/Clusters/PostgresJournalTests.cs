@@ -115,7 +115,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
             WHERE locktype = 'advisory' AND granted AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
             """
         );
-        await using var successor = await DatabaseLease.TakeAsync(
+        await using var successor = await LeaderElectionLease.AcquireAsync(
             new DatabaseOptions(PostgresServer.Parse(peer.Url)),
             peer.Engine.Options.DataDirectory,
             TimeProvider.System,
@@ -158,7 +158,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     private async Task<Peer> PeerAsync()
     {
         var url = await server.CreateAsync();
-        DatabaseLease? lease = null;
+        LeaderElectionLease? lease = null;
         var engine = await EngineFixture.StartAsync(
             builder =>
                 builder
@@ -175,7 +175,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
             options: options =>
             {
                 var database = new DatabaseOptions(PostgresServer.Parse(url));
-                lease = DatabaseLease.TakeAsync(database, options.DataDirectory, TimeProvider.System, _ => { }, default).GetAwaiter().GetResult();
+                lease = LeaderElectionLease.AcquireAsync(database, options.DataDirectory, TimeProvider.System, _ => { }, default).GetAwaiter().GetResult();
                 return options with { Database = database with { Term = lease.Term } };
             }
         );
@@ -193,7 +193,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     private static Task<SessionView> GetAsync(EngineFixture engine, SessionId id) =>
         engine.Get<ActorKeys.Sessions>().Ask<SessionView>(new SessionCommands.Get(id), EngineFixture.Timeout);
 
-    private sealed record Peer(string Url, DatabaseLease Lease, EngineFixture Engine) : IAsyncDisposable
+    private sealed record Peer(string Url, LeaderElectionLease Lease, EngineFixture Engine) : IAsyncDisposable
     {
         public async ValueTask DisposeAsync()
         {

@@ -12,7 +12,7 @@ public sealed class ProcessCallsTests : IAsyncLifetime
 {
     private EngineFixture _engine = null!;
 
-    private PeerCluster Cluster => PeerCluster.Of(_engine.System)!;
+    private PeerCluster Cluster => PeerCluster.For(_engine.System)!;
 
     public async Task InitializeAsync() =>
         _engine = await EngineFixture.StartAsync(_ => { }, options: options => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) });
@@ -23,7 +23,7 @@ public sealed class ProcessCallsTests : IAsyncLifetime
     public async Task Canceled_call_completes_for_the_caller_only_after_its_handler_finishes()
     {
         var (cancelled, released) = (new TaskCompletionSource(), new TaskCompletionSource());
-        Cluster.Inbound.HandleOnce<Request>(
+        Cluster.Inbound.HandleUnary<Request>(
             async (_, stop) =>
             {
                 await using var told = stop.Register(cancelled.SetResult);
@@ -44,10 +44,10 @@ public sealed class ProcessCallsTests : IAsyncLifetime
     [Fact]
     public async Task Rpc_errors_keep_their_status_and_unexpected_exceptions_leak_no_details()
     {
-        Cluster.Inbound.HandleOnce<Request>((_, _) => throw new RpcException(RpcStatus.PermissionDenied, "No."));
+        Cluster.Inbound.HandleUnary<Request>((_, _) => throw new RpcException(RpcStatus.PermissionDenied, "No."));
         Assert.Equal(RpcStatus.PermissionDenied, (await FailureAsync()).Status);
 
-        Cluster.Inbound.HandleOnce<Request>((_, _) => throw new InvalidOperationException("a secret"));
+        Cluster.Inbound.HandleUnary<Request>((_, _) => throw new InvalidOperationException("a secret"));
         var defect = await FailureAsync();
         Assert.Equal(RpcStatus.Internal, defect.Status);
         Assert.DoesNotContain("secret", defect.Message, StringComparison.Ordinal);

@@ -7,18 +7,18 @@ namespace Hyperspace.Tests.Clusters;
 public class ShardUseTests
 {
     private const string Entity = "channel";
-    private static readonly string Shard = ShardUse.ShardOf(Entity);
+    private static readonly string Shard = ShardUsageTracker.GetShardId(Entity);
     private readonly FakeTimeProvider _time = new();
-    private readonly ShardUse _use;
+    private readonly ShardUsageTracker _use;
 
-    public ShardUseTests() => _use = new ShardUse(_time);
+    public ShardUseTests() => _use = new ShardUsageTracker(_time);
 
     [Fact]
     public async Task Shard_is_held_after_its_calls_finish_and_new_calls_wait_for_its_release()
     {
-        var first = await _use.BeginAsync(Entity, default);
+        var first = await _use.PinAsync(Entity, default);
         var held = _use.TryHoldAsync(Shard);
-        var second = _use.BeginAsync(Entity, default).AsTask();
+        var second = _use.PinAsync(Entity, default).AsTask();
         Assert.False(held.IsCompleted);
 
         first.Dispose();
@@ -32,7 +32,7 @@ public class ShardUseTests
     public async Task Calls_resume_when_a_held_shard_is_not_reallocated()
     {
         Assert.True(await _use.TryHoldAsync(Shard));
-        var call = _use.BeginAsync(Entity, default).AsTask();
+        var call = _use.PinAsync(Entity, default).AsTask();
         _time.Advance(TimeSpan.FromSeconds(3));
         (await call).Dispose();
     }
@@ -40,10 +40,10 @@ public class ShardUseTests
     [Fact]
     public async Task Shard_with_a_stuck_call_is_not_moved_and_is_not_held_again_immediately()
     {
-        var slow = await _use.BeginAsync(Entity, default);
+        var slow = await _use.PinAsync(Entity, default);
         var held = _use.TryHoldAsync(Shard);
-        var next = _use.BeginAsync(Entity, default).AsTask();
-        _time.Advance(ClusterLimits.ShardHold);
+        var next = _use.PinAsync(Entity, default).AsTask();
+        _time.Advance(ClusterLimits.ShardDrainTimeout);
         Assert.False(await held);
         using var young = await next;
 
@@ -54,11 +54,11 @@ public class ShardUseTests
     [Fact]
     public async Task Shard_is_not_moved_while_it_has_a_long_running_call_or_a_retained_run()
     {
-        using (await _use.BeginAsync(Entity, default))
+        using (await _use.PinAsync(Entity, default))
         {
-            _time.Advance(ClusterLimits.ShardHold * 2);
+            _time.Advance(ClusterLimits.ShardDrainTimeout * 2);
             Assert.False(await _use.TryHoldAsync(Shard));
-            _use.Keep(Entity, TimeSpan.FromMinutes(10));
+            _use.PinFor(Entity, TimeSpan.FromMinutes(10));
         }
 
         Assert.False(await _use.TryHoldAsync(Shard));

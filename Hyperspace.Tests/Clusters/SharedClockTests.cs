@@ -22,7 +22,7 @@ public class SharedClockTests(PostgresServer server)
         IdentityStore.LoadOrCreate(data, TimeProvider.System);
         foreach (var time in (TimeProvider[])[ahead, TimeProvider.System])
         {
-            await using var lease = await DatabaseLease.TakeAsync(database, data, time, _ => { }, default);
+            await using var lease = await LeaderElectionLease.AcquireAsync(database, data, time, _ => { }, default);
         }
 
         await using var third = await PeerProcess.StartAsync(new PeerOptions { DataDirectory = data, Database = database }, 0, default);

@@ -60,19 +60,19 @@ public class StandbyProcessesTests(PostgresServer server, McpPartner partner) : 
                     }
                 );
 
-            Task<IReadOnlyList<PeerMember>> MembersAsync() => PeerMember.ReadAsync(PostgresServer.Parse(url), default);
+            Task<IReadOnlyList<ProcessInfo>> MembersAsync() => ProcessInfo.ListAsync(PostgresServer.Parse(url), default);
 
             await Eventually.SeenAsync(MembersAsync, members => members.Count == 2);
-            var other = (await MembersAsync()).Single(member => !member.IsActive).ProcessId;
+            var other = (await MembersAsync()).Single(member => !member.IsLeader).ProcessId;
             var here = CallAsync("wait");
-            await Eventually.SeenAsync(MembersAsync, members => members[0].Calls == 1);
+            await Eventually.SeenAsync(MembersAsync, members => members[0].InFlightCallCount == 1);
             await pair.UntilAsync("a call runs on the follower", async () =>
                 (await CallAsync("where"))!["content"]!.GetValue<string>().EndsWith($" {other}", StringComparison.Ordinal)
             );
 
             // Both calls are paid. One of them fails when its process is killed.
             var there = CallAsync("wait");
-            await Eventually.SeenAsync(MembersAsync, members => members.All(member => member.Calls == 1));
+            await Eventually.SeenAsync(MembersAsync, members => members.All(member => member.InFlightCallCount == 1));
             var status = await Cli.RunAsync(shared, "cluster", "status", "--json", "--data", pair.PayeeData);
             Assert.All(JsonNode.Parse(status.Output)!.AsArray(), row => Assert.Equal(1, row!["calls"]!.GetValue<int>()));
             await PostgresServer.RunAsync("kill", "-KILL", $"{other}");

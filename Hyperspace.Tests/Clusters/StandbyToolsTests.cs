@@ -105,13 +105,13 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
     {
         using var foreign = ClusterCertificate.LoadOrCreate(_data.CreateSubdirectory("foreign").FullName, TimeProvider.System);
         using var own = ClusterCertificate.LoadOrCreate(_data.FullName, TimeProvider.System);
-        var tls = ClusterCertificate.Client(foreign);
+        var tls = ClusterCertificate.CreateClientOptions(foreign);
         await Assert.ThrowsAsync<AuthenticationException>(() => ConnectAsync(tls));
 
         // A client that accepts any server certificate is still rejected.
         tls.RemoteCertificateValidationCallback = (_, _, _, _) => true;
         Assert.False(await ConnectAsync(tls));
-        Assert.True(await ConnectAsync(ClusterCertificate.Client(own)));
+        Assert.True(await ConnectAsync(ClusterCertificate.CreateClientOptions(own)));
     }
 
     /// <summary>Returns whether the listener sends data after the handshake. It sends a heartbeat to an authenticated process every two seconds.</summary>

@@ -43,7 +43,7 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
             await SucceedsAsync("cluster", "import", keys, "--data", data);
             var options = new ChildPeerOptions($"payee {i}", data, Bootstrap: pair.Payer.Listen) { Environment = shared };
             standing.Add(ChildPeer.StartAsync(options, CancellationToken.None));
-            await Eventually.SeenAsync(() => PeerMember.ReadAsync(PostgresServer.Parse(url), default), members => members.Count == i + 1);
+            await Eventually.SeenAsync(() => ProcessInfo.ListAsync(PostgresServer.Parse(url), default), members => members.Count == i + 1);
         }
 
         Assert.DoesNotContain(standing, peer => peer.IsCompleted);
@@ -124,8 +124,8 @@ public class TakeoverTests(PostgresServer server, ITestOutputHelper output)
             await using var successor = await standing;
             await PostgresServer.RunAsync("kill", "-CONT", $"{hanging.ProcessId}");
             var members = await Eventually.SeenAsync(
-                () => PeerMember.ReadAsync(PostgresServer.Parse(url), default),
-                members => members is [{ IsActive: true }, { IsActive: false } other] && other.ProcessId == hanging.ProcessId
+                () => ProcessInfo.ListAsync(PostgresServer.Parse(url), default),
+                members => members is [{ IsLeader: true }, { IsLeader: false } other] && other.ProcessId == hanging.ProcessId
             );
             Assert.Equal(successor.ProcessId, members[0].ProcessId);
         }

@@ -205,7 +205,7 @@ public class EngineTests(ITestOutputHelper output)
             .WithShardedEntities<Counters>(
                 "counters",
                 (_, _, _) => id => Props.Create(() => new Counter(id)),
-                EntityExtensions.IdOf<ICounterMessage>(m => m.Id)
+                EntityExtensions.CreateIdExtractor<ICounterMessage>(m => m.Id)
             );
 
     private interface ICounterMessage

@@ -242,7 +242,7 @@ public class SessionStateTests
         Assert.Null(session.Do(new SessionCommands.Release(Id, "open0", Work())).Refusal);
         Assert.Equal(ErrorCodes.TooLarge, session.Do(Reserve("one more", 0)).Refusal?.Code);
         var snapshot = SessionJournal.Format.ToBytes(session.State);
-        Assert.InRange(snapshot.Length, SessionLimits.TraceTextBytes, Hyperspace.Actors.Cluster.Transport.ClusterLimits.MessageBytes);
+        Assert.InRange(snapshot.Length, SessionLimits.TraceTextBytes, Hyperspace.Actors.Cluster.Transport.ClusterLimits.MaxMessageBytes);
 
         var busy = Begun(100);
         for (var i = 0; i < SessionLimits.OpenReservations; i++)

@@ -15,7 +15,7 @@ internal static class ForwardedConnection
     /// <summary>The ALPN protocol id for forwarded API connections.</summary>
     public static readonly SslApplicationProtocol Protocol = new("hyperspace-api/1");
 
-    private static readonly byte[] Reached = [1];
+    private static readonly byte[] ReadyMarker = [1];
 
     /// <summary>Connects to the leader's API. Returns after the API has accepted the connection.</summary>
     /// <param name="address">The address on which the leader listens for followers.</param>
@@ -32,7 +32,7 @@ internal static class ForwardedConnection
                 throw new IOException("The leader runs an older version that does not support API forwarding.");
             }
 
-            await tls.ReadExactlyAsync(new byte[Reached.Length], cancellationToken).ConfigureAwait(false);
+            await tls.ReadExactlyAsync(new byte[ReadyMarker.Length], cancellationToken).ConfigureAwait(false);
             return tls;
         }
         catch
@@ -56,8 +56,8 @@ internal static class ForwardedConnection
         try
         {
             await using var server = await ConnectAsync(api, cancellationToken).ConfigureAwait(false);
-            await caller.WriteAsync(Reached, cancellationToken).ConfigureAwait(false);
-            await CarryAsync(caller, server, cancellationToken).ConfigureAwait(false);
+            await caller.WriteAsync(ReadyMarker, cancellationToken).ConfigureAwait(false);
+            await RelayAsync(caller, server, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {
@@ -86,31 +86,31 @@ internal static class ForwardedConnection
     /// Relays bytes in both directions until the server closes its side or either connection fails. Each buffer is written before the next is read, so a slow
     /// reader applies backpressure to the sender.
     /// </summary>
-    public static async Task CarryAsync(Stream caller, Stream server, CancellationToken cancellationToken)
+    public static async Task RelayAsync(Stream caller, Stream server, CancellationToken cancellationToken)
     {
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var requests = CopyAsync(caller, server);
         await CopyAsync(server, caller).ConfigureAwait(false);
-        await over.CancelAsync().ConfigureAwait(false);
+        await cancellation.CancelAsync().ConfigureAwait(false);
         await requests.ConfigureAwait(false);
 
         async Task CopyAsync(Stream from, Stream to)
         {
             try
             {
-                await from.CopyToAsync(to, ForwardingLimits.BufferBytes, over.Token).ConfigureAwait(false);
-                await EndAsync(to).ConfigureAwait(false);
+                await from.CopyToAsync(to, ForwardingLimits.BufferBytes, cancellation.Token).ConfigureAwait(false);
+                await HalfCloseAsync(to).ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
             {
                 // One connection failed, so abort the other direction too.
-                await over.CancelAsync().ConfigureAwait(false);
+                await cancellation.CancelAsync().ConfigureAwait(false);
             }
         }
     }
 
     /// <summary>Closes the sending side of a stream and leaves the receiving side open.</summary>
-    private static async Task EndAsync(Stream stream)
+    private static async Task HalfCloseAsync(Stream stream)
     {
         if (stream is SslStream tls)
         {

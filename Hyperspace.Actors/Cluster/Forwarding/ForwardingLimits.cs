@@ -4,17 +4,17 @@ namespace Hyperspace.Actors.Cluster.Forwarding;
 public static class ForwardingLimits
 {
     /// <summary>The maximum number of agent connections per follower. Further connections wait to be accepted.</summary>
-    public const int Connections = 1024;
+    public const int MaxConnections = 1024;
 
     /// <summary>The maximum number of concurrent connection attempts to the leader.</summary>
-    public const int Opening = 16;
+    public const int MaxConcurrentConnects = 16;
 
     /// <summary>The buffer size per connection and direction, in bytes. A sender waits while the buffer is full.</summary>
     public const int BufferBytes = 16 * 1024;
 
     /// <summary>The maximum time that a connection waits for a leader before it receives HTTP 503. A killed leader is replaced within 15 s.</summary>
-    public static readonly TimeSpan Wait = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan LeaderWaitTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The timeout for one attempt to connect to the leader. The attempt is then retried.</summary>
-    public static readonly TimeSpan Connect = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 }

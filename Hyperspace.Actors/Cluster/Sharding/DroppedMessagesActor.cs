@@ -11,8 +11,8 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 internal sealed class DroppedMessagesActor : HandlerActor
 {
     /// <param name="region">The shard region in this process.</param>
-    /// <param name="idOf">Returns the entity id for messages of this region, and null for all other messages.</param>
-    public DroppedMessagesActor(IActorRef region, Func<object, string?> idOf)
+    /// <param name="getEntityId">Returns the entity id for messages of this region, and null for all other messages.</param>
+    public DroppedMessagesActor(IActorRef region, Func<object, string?> getEntityId)
     {
         Receive<DeadLetter>(letter => Resend(letter.Message as Dropped));
         Receive<Dropped>(Resend);
@@ -20,7 +20,7 @@ internal sealed class DroppedMessagesActor : HandlerActor
         // Do not resend messages that were dropped because a buffer was full.
         void Resend(Dropped? dropped)
         {
-            if (dropped is not null && dropped.Reason.Contains("handoff", StringComparison.OrdinalIgnoreCase) && idOf(dropped.Message) is not null)
+            if (dropped is not null && dropped.Reason.Contains("handoff", StringComparison.OrdinalIgnoreCase) && getEntityId(dropped.Message) is not null)
             {
                 region.Tell(dropped.Message, dropped.Sender);
             }

@@ -22,14 +22,14 @@ internal static class EntityExtensions
     /// </summary>
     /// <param name="builder">The actor system's configuration builder.</param>
     /// <param name="name">The name of the region.</param>
-    /// <param name="make">Creates the function that returns the props for an entity id.</param>
-    /// <param name="idOf">Returns the id of the entity that a message is addressed to. Messages without an id are dropped.</param>
+    /// <param name="createProps">Creates the function that returns the props for an entity id.</param>
+    /// <param name="getEntityId">Returns the id of the entity that a message is addressed to. Messages without an id are dropped.</param>
     public static AkkaConfigurationBuilder WithEntities<TKey>(
         this AkkaConfigurationBuilder builder,
         string name,
-        Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> make,
-        Func<object, string?> idOf
-    ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(Keep(system, name, make(system, registry, resolver), idOf)));
+        Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> createProps,
+        Func<object, string?> getEntityId
+    ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(StartLocal(system, name, createProps(system, registry, resolver), getEntityId)));
 
     /// <summary>
     /// Registers a region like <see cref="WithEntities"/>, for entities that depend only on their journal and their messages. In a cluster the entities are
@@ -39,33 +39,33 @@ internal static class EntityExtensions
     public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
         this AkkaConfigurationBuilder builder,
         string name,
-        Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> make,
-        Func<object, string?> idOf
+        Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> createProps,
+        Func<object, string?> getEntityId
     ) =>
         builder.WithActors(
             (system, registry, resolver) =>
             {
-                var propsOf = make(system, registry, resolver);
+                var entityProps = createProps(system, registry, resolver);
                 registry.Register<TKey>(
-                    PeerCluster.Of(system) is { } cluster ? Shard(system, name, propsOf, idOf, cluster.UseOf<TKey>()) : Keep(system, name, propsOf, idOf)
+                    PeerCluster.For(system) is { } cluster ? StartSharded(system, name, entityProps, getEntityId, cluster.GetShardUsage<TKey>()) : StartLocal(system, name, entityProps, getEntityId)
                 );
             }
         );
 
     /// <summary>Starts a single actor in this process and registers it under <typeparamref name="TKey"/>.</summary>
-    public static AkkaConfigurationBuilder WithOnly<TKey>(
+    public static AkkaConfigurationBuilder WithLocalSingleton<TKey>(
         this AkkaConfigurationBuilder builder,
         string name,
-        Func<ActorSystem, IActorRegistry, IDependencyResolver, Props> make
-    ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(Keep(system, name, make(system, registry, resolver))));
+        Func<ActorSystem, IActorRegistry, IDependencyResolver, Props> createProps
+    ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(StartLocal(system, name, createProps(system, registry, resolver))));
 
     /// <summary>Creates an entity id extractor that returns the id for messages of one type and null for all other messages.</summary>
-    public static Func<object, string?> IdOf<TMessage>(Func<TMessage, string> id)
+    public static Func<object, string?> CreateIdExtractor<TMessage>(Func<TMessage, string> id)
         where TMessage : class => message => message is TMessage known ? id(known) : null;
 
-    private static IActorRef Keep(ActorSystem system, string name, Func<string, Props> propsOf, Func<object, string?> idOf)
+    private static IActorRef StartLocal(ActorSystem system, string name, Func<string, Props> entityProps, Func<object, string?> getEntityId)
     {
-        var region = system.ActorOf(ActorProps.Of(() => new EntityRegion(propsOf, idOf)), EntityRegion.Prefix + name);
+        var region = system.ActorOf(ActorProps.Of(() => new EntityRegion(entityProps, getEntityId)), EntityRegion.Prefix + name);
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterShardingShutdownRegion, region.Path.Name, () =>
@@ -74,26 +74,26 @@ internal static class EntityExtensions
         return region;
     }
 
-    private static IActorRef Keep(ActorSystem system, string name, Props props)
+    private static IActorRef StartLocal(ActorSystem system, string name, Props props)
     {
-        var only = system.ActorOf(props, name);
+        var singleton = system.ActorOf(props, name);
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterExiting, name, async () =>
             {
-                await only.GracefulStop(StopTimeout).ConfigureAwait(false);
+                await singleton.GracefulStop(StopTimeout).ConfigureAwait(false);
                 return Akka.Done.Instance;
             });
-        return only;
+        return singleton;
     }
 
-    private static IActorRef Shard(ActorSystem system, string name, Func<string, Props> propsOf, Func<object, string?> idOf, ShardUse use)
+    private static IActorRef StartSharded(ActorSystem system, string name, Func<string, Props> entityProps, Func<object, string?> getEntityId, ShardUsageTracker usage)
     {
         var sharding = ClusterSharding.Get(system);
         var settings = ClusterShardingSettings.Create(system);
-        var extractor = HashCodeMessageExtractor.Create(ClusterLimits.Shards, idOf, message => message);
-        var region = sharding.Start(name, propsOf, settings, extractor, new BetweenCallsAllocation(use), StopEntity.Instance);
-        system.ActorOf(ActorProps.Of(() => new DroppedMessagesActor(region, idOf)), $"dropped-{name}");
+        var extractor = HashCodeMessageExtractor.Create(ClusterLimits.ShardCount, getEntityId, message => message);
+        var region = sharding.Start(name, entityProps, settings, extractor, new IdleShardAllocationStrategy(usage), StopEntity.Instance);
+        system.ActorOf(ActorProps.Of(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
         return region;
     }
 }

@@ -14,7 +14,7 @@ internal static class GatewayCommands
     /// <summary>Asks which of the given reservations no longer have a running call. The reply is <see cref="CallsEnded"/>.</summary>
     public sealed record FindEndedCalls(IReadOnlyList<string> ReservationIds) : IInternalMessage;
 
-    /// <summary>A batch of events from a member. See <see cref="Reports"/>.</summary>
+    /// <summary>A batch of events from a member. See <see cref="ClusterReports"/>.</summary>
     public sealed record Report(object[] Events) : IInternalMessage;
 }
 

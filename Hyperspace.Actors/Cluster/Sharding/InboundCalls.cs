@@ -15,10 +15,10 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// </summary>
 internal sealed class InboundCalls(TimeProvider time)
 {
-    private static readonly TimeSpan LastMoment = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
     private readonly ConcurrentDictionary<Type, Func<IInternalMessage, CancellationToken, IAsyncEnumerable<object>>> _handlers = new();
     private readonly ConcurrentDictionary<(IActorRef Caller, long Call), CancellationTokenSource> _running = new();
-    private readonly CallsUnderway _underway = new();
+    private readonly CallsUnderway _inFlight = new();
 
     /// <summary>The logger for unexpected handler exceptions. Handlers should throw only <see cref="RpcException"/>.</summary>
     public ILoggingAdapter Log { get; set; } = NoLogger.Instance;
@@ -28,16 +28,16 @@ internal sealed class InboundCalls(TimeProvider time)
         where TRequest : IInternalMessage => _handlers[typeof(TRequest)] = (request, stop) => handler((TRequest)request, stop);
 
     /// <summary>Registers the handler for a request type whose response has a single part. The handler returns null to send no part.</summary>
-    public void HandleOnce<TRequest>(Func<TRequest, CancellationToken, Task<object?>> handler)
+    public void HandleUnary<TRequest>(Func<TRequest, CancellationToken, Task<object?>> handler)
         where TRequest : IInternalMessage
     {
-        Handle<TRequest>(AnswerAsync);
+        Handle<TRequest>(RespondAsync);
 
-        async IAsyncEnumerable<object> AnswerAsync(TRequest request, [EnumeratorCancellation] CancellationToken stop)
+        async IAsyncEnumerable<object> RespondAsync(TRequest request, [EnumeratorCancellation] CancellationToken stop)
         {
-            if (await handler(request, stop).ConfigureAwait(false) is { } answer)
+            if (await handler(request, stop).ConfigureAwait(false) is { } response)
             {
-                yield return answer;
+                yield return response;
             }
         }
     }
@@ -47,24 +47,24 @@ internal sealed class InboundCalls(TimeProvider time)
     {
         switch (command)
         {
-            case CallCommands.Begin begin when _underway.TryBegin() is { } counted:
-                var stop = _running[(caller, begin.Call)] = new CancellationTokenSource();
-                _ = Task.Run(() => ServeAsync(begin, caller, counted, stop.Token));
+            case CallCommands.Begin begin when _inFlight.TryBegin() is { } inFlight:
+                var stop = _running[(caller, begin.CallId)] = new CancellationTokenSource();
+                _ = Task.Run(() => ServeAsync(begin, caller, inFlight, stop.Token));
                 break;
             case CallCommands.Begin begin:
-                caller.Tell(new CallEvents.Declined(begin.Call), ActorRefs.NoSender);
+                caller.Tell(new CallEvents.Declined(begin.CallId), ActorRefs.NoSender);
                 break;
-            case CallCommands.Cancel cancel when _running.TryGetValue((caller, cancel.Call), out var unwanted):
-                _ = unwanted.CancelAsync();
+            case CallCommands.Cancel cancel when _running.TryGetValue((caller, cancel.CallId), out var cancellation):
+                _ = cancellation.CancelAsync();
                 break;
-            case CallCommands.Check check when !_running.ContainsKey((caller, check.Call)):
-                caller.Tell(CallEvents.Failed.Lost(check.Call), ActorRefs.NoSender);
+            case CallCommands.Check check when !_running.ContainsKey((caller, check.CallId)):
+                caller.Tell(CallEvents.Failed.Lost(check.CallId), ActorRefs.NoSender);
                 break;
         }
     }
 
     /// <summary>Cancels all calls from a process that has left the cluster.</summary>
-    public void CancelOf(Address process)
+    public void CancelCallsFrom(Address process)
     {
         foreach (var (_, stop) in _running.Where(call => call.Key.Caller.Path.Address == process))
         {
@@ -73,18 +73,18 @@ internal sealed class InboundCalls(TimeProvider time)
     }
 
     /// <summary>
-    /// Declines new calls and cancels the running calls. If <paramref name="isWaitedFor"/> is true, running calls first get a short time to complete.
+    /// Declines new calls and cancels the running calls. If <paramref name="shouldDrain"/> is true, running calls first get a short time to complete.
     /// </summary>
-    public async Task StopAsync(bool isWaitedFor)
+    public async Task StopAsync(bool shouldDrain)
     {
-        await _underway.StopAsync(isWaitedFor ? LastMoment : TimeSpan.Zero, time).ConfigureAwait(false);
+        await _inFlight.StopAsync(shouldDrain ? DrainTimeout : TimeSpan.Zero, time).ConfigureAwait(false);
         await Task.WhenAll(_running.Values.Select(stop => stop.CancelAsync())).ConfigureAwait(false);
     }
 
-    private async Task ServeAsync(CallCommands.Begin begin, IActorRef caller, IDisposable counted, CancellationToken stop)
+    private async Task ServeAsync(CallCommands.Begin begin, IActorRef caller, IDisposable inFlight, CancellationToken stop)
     {
         using var activity = TraceContext.Continue(begin.Traceparent, "cluster call");
-        ICallEvent last = new CallEvents.Ended(begin.Call);
+        ICallEvent last = new CallEvents.Completed(begin.CallId);
         try
         {
             await foreach (var part in _handlers[begin.Request.GetType()](begin.Request, stop).ConfigureAwait(false))
@@ -93,33 +93,33 @@ internal sealed class InboundCalls(TimeProvider time)
                 if (part is ILargePart { IsLarge: true })
                 {
                     // A caller that does not acknowledge within this timeout is about to be removed from the cluster.
-                    await ((Task)caller.Ask(new CallEvents.Answered(begin.Call, part), ClusterLimits.Silence)).ConfigureAwait(
+                    await ((Task)caller.Ask(new CallEvents.PartSent(begin.CallId, part), ClusterLimits.HeartbeatTimeout)).ConfigureAwait(
                         ConfigureAwaitOptions.SuppressThrowing
                     );
                 }
                 else
                 {
-                    caller.Tell(new CallEvents.Answered(begin.Call, part), ActorRefs.NoSender);
+                    caller.Tell(new CallEvents.PartSent(begin.CallId, part), ActorRefs.NoSender);
                 }
             }
         }
         catch (RpcException e)
         {
-            last = new CallEvents.Failed(begin.Call, (int)e.Status, e.Message);
+            last = new CallEvents.Failed(begin.CallId, (int)e.Status, e.Message);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            last = CallEvents.Failed.Lost(begin.Call);
+            last = CallEvents.Failed.Lost(begin.CallId);
         }
         catch (Exception e)
         {
             Log.Error(e, "Unexpected exception while serving a {0} call from another process", begin.Request.GetType().Name);
-            last = new CallEvents.Failed(begin.Call, (int)RpcStatus.Internal, "The call failed because of an internal error in the peer.");
+            last = new CallEvents.Failed(begin.CallId, (int)RpcStatus.Internal, "The call failed because of an internal error in the peer.");
         }
 
         // Send the final event before removing the call, so that a concurrent check cannot report it as lost first.
         caller.Tell(last, ActorRefs.NoSender);
-        _running.TryRemove((caller, begin.Call), out _);
-        counted.Dispose();
+        _running.TryRemove((caller, begin.CallId), out _);
+        inFlight.Dispose();
     }
 }

@@ -16,10 +16,10 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 internal sealed class OutboundCalls(TimeProvider time)
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan AfterDeclined = TimeSpan.FromMilliseconds(50);
-    private readonly ConcurrentDictionary<long, Pending> _pending = new();
+    private static readonly TimeSpan DeclinedRetryDelay = TimeSpan.FromMilliseconds(50);
+    private readonly ConcurrentDictionary<long, PendingCall> _pending = new();
     private IActorRef _replies = ActorRefs.Nobody;
-    private long _last;
+    private long _lastCallId;
     private volatile bool _isStopped;
 
     /// <summary>Starts the actor that receives the responses.</summary>
@@ -40,26 +40,26 @@ internal sealed class OutboundCalls(TimeProvider time)
     {
         while (true)
         {
-            var (id, call) = (Interlocked.Increment(ref _last), new Pending(target, entityId));
+            var (id, call) = (Interlocked.Increment(ref _lastCallId), new PendingCall(target, entityId));
             ICallEvent? last = null;
             _pending[id] = call;
             try
             {
                 target.Tell(new CallCommands.Begin(entityId, id, request, TraceContext.Current), _replies);
                 call.IsSent = true;
-                while ((last = await NextAsync(id, call, cancellationToken).ConfigureAwait(false)) is CallEvents.Answered answered)
+                while ((last = await NextAsync(id, call, cancellationToken).ConfigureAwait(false)) is CallEvents.PartSent partSent)
                 {
-                    yield return answered.Part;
+                    yield return partSent.Part;
                 }
             }
             finally
             {
                 // Wait until the call has stopped remotely, so that concurrency limits keep counting it. Otherwise a caller could pile up work for free by
                 // canceling calls.
-                if (last is null or CallEvents.Answered)
+                if (last is null or CallEvents.PartSent)
                 {
                     target.Tell(new CallCommands.Cancel(entityId, id), _replies);
-                    while (await NextAsync(id, call, CancellationToken.None).ConfigureAwait(false) is CallEvents.Answered) { }
+                    while (await NextAsync(id, call, CancellationToken.None).ConfigureAwait(false) is CallEvents.PartSent) { }
                 }
 
                 _pending.TryRemove(id, out _);
@@ -69,11 +69,11 @@ internal sealed class OutboundCalls(TimeProvider time)
             {
                 case CallEvents.Failed failed:
                     throw new RpcException((RpcStatus)failed.Status, failed.Message);
-                case CallEvents.Ended:
+                case CallEvents.Completed:
                     yield break;
             }
 
-            await Task.Delay(AfterDeclined, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(DeclinedRetryDelay, time, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -81,16 +81,16 @@ internal sealed class OutboundCalls(TimeProvider time)
     /// <inheritdoc cref="CallAsync" path="/exception"/>
     public async Task<object?> AskAsync(IActorRef gateway, IInternalMessage request, CancellationToken cancellationToken)
     {
-        object? answer = null;
+        object? response = null;
         await foreach (var part in CallAsync(gateway, "", request, cancellationToken).ConfigureAwait(false))
         {
-            answer = part;
+            response = part;
         }
 
-        return answer;
+        return response;
     }
 
-    private ValueTask<ICallEvent> NextAsync(long id, Pending call, CancellationToken cancellationToken) =>
+    private ValueTask<ICallEvent> NextAsync(long id, PendingCall call, CancellationToken cancellationToken) =>
         _isStopped ? new(CallEvents.Failed.Lost(id)) : call.Events.Reader.ReadAsync(cancellationToken);
 
     private void Stop()
@@ -102,7 +102,7 @@ internal sealed class OutboundCalls(TimeProvider time)
         }
     }
 
-    private sealed class Pending(IActorRef target, string entityId)
+    private sealed class PendingCall(IActorRef target, string entityId)
     {
         private volatile bool _isSent;
 
@@ -120,7 +120,7 @@ internal sealed class OutboundCalls(TimeProvider time)
         }
 
         /// <summary>Whether the call was already pending at the previous check interval. Most calls complete sooner and are never checked.</summary>
-        public bool IsOld { get; set; }
+        public bool IsCheckDue { get; set; }
     }
 
     /// <summary>Routes responses to their calls and polls long-running calls, because a process that stops sends no notification.</summary>
@@ -131,34 +131,34 @@ internal sealed class OutboundCalls(TimeProvider time)
         public RepliesActor(OutboundCalls calls)
         {
             _calls = calls;
-            Receive<ICallEvent>(happened =>
+            Receive<ICallEvent>(evt =>
             {
-                calls._pending.GetValueOrDefault(happened.Call)?.Events.Writer.TryWrite(happened);
-                if (happened is CallEvents.Answered { Part: ILargePart { IsLarge: true } })
+                calls._pending.GetValueOrDefault(evt.CallId)?.Events.Writer.TryWrite(evt);
+                if (evt is CallEvents.PartSent { Part: ILargePart { IsLarge: true } })
                 {
-                    Sender.Tell(new CallEvents.Received());
+                    Sender.Tell(new CallEvents.PartReceived());
                 }
             });
-            Receive<Look>(_ =>
+            Receive<CheckCalls>(_ =>
             {
                 foreach (var (id, call) in calls._pending)
                 {
-                    if (call.IsOld)
+                    if (call.IsCheckDue)
                     {
                         call.Target.Tell(new CallCommands.Check(call.EntityId, id), Self);
                     }
 
-                    call.IsOld = call.IsSent;
+                    call.IsCheckDue = call.IsSent;
                 }
             });
         }
 
         public ITimerScheduler Timers { get; set; } = null!;
 
-        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), new Look(), CheckInterval);
+        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(CheckCalls), new CheckCalls(), CheckInterval);
 
         protected override void PostStop() => _calls.Stop();
 
-        private sealed record Look;
+        private sealed record CheckCalls;
     }
 }

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// <param name="time">The time provider.</param>
 internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
 {
-    private readonly ConcurrentDictionary<string, ShardUse> _regions = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, ShardUsageTracker> _regions = new(StringComparer.Ordinal);
     private TaskCompletionSource _removal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Whether this process is the gateway.</summary>
@@ -24,7 +24,7 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>The <see cref="GatewayActor"/>. It is set before any entity starts.</summary>
     public IActorRef Gateway { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>The actor that forwards a member's reports to the gateway. See <see cref="Reports"/>.</summary>
+    /// <summary>The actor that forwards a member's reports to the gateway. See <see cref="ClusterReports"/>.</summary>
     public IActorRef Reporter { get; set; } = ActorRefs.Nobody;
 
     /// <summary>The calls that this process makes to other processes.</summary>
@@ -37,7 +37,7 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     public ConcurrentDictionary<string, bool> RunningCalls { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The entities in this process that may have unwritten events. They are stopped gracefully before the cluster shuts down.</summary>
-    public ConcurrentDictionary<IActorRef, bool> DeferringEntities { get; } = new();
+    public ConcurrentDictionary<IActorRef, bool> EntitiesWithPendingEvents { get; } = new();
 
     /// <summary>
     /// A task that completes when the next member has left or been removed and its shards are reachable elsewhere. Messages sent to that member may have been
@@ -46,11 +46,11 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     public Task NextRemoval => Volatile.Read(ref _removal).Task;
 
     /// <summary>Returns the cluster of an actor system, or null if the process is not part of a cluster.</summary>
-    public static PeerCluster? Of(ActorSystem system) => system.Settings.HasCluster ? system.Settings.Setup.Get<PeerCluster>().Value : null;
+    public static PeerCluster? For(ActorSystem system) => system.Settings.HasCluster ? system.Settings.Setup.Get<PeerCluster>().Value : null;
 
     /// <summary>Returns the tracker of in-flight calls for a region's shards. Used on the gateway only.</summary>
-    public ShardUse UseOf<TKey>() => _regions.GetOrAdd(typeof(TKey).Name, _ => new ShardUse(time));
+    public ShardUsageTracker GetShardUsage<TKey>() => _regions.GetOrAdd(typeof(TKey).Name, _ => new ShardUsageTracker(time));
 
     /// <summary>Completes <see cref="NextRemoval"/> and replaces it with a new task.</summary>
-    public void Removed() => Interlocked.Exchange(ref _removal, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    public void NotifyMemberRemoved() => Interlocked.Exchange(ref _removal, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 }

@@ -20,23 +20,23 @@ internal static class ReadCopies
     /// </summary>
     /// <param name="system">The gateway's actor system.</param>
     /// <param name="name">The name of the replicated state.</param>
-    /// <param name="pause">The minimum interval between two updates.</param>
-    public static Action<Func<IInternalMessage>> Writer(ActorSystem system, string name, TimeSpan pause)
+    /// <param name="minInterval">The minimum interval between two updates.</param>
+    public static Action<Func<IInternalMessage>> CreatePublisher(ActorSystem system, string name, TimeSpan minInterval)
     {
-        var writer = system.ActorOf(ActorProps.Of(() => new WriterActor(KeyOf(name), pause)), $"copy-of-{name}");
-        return make => writer.Tell(new Write(make), ActorRefs.NoSender);
+        var writer = system.ActorOf(ActorProps.Of(() => new WriterActor(CreateKey(name), minInterval)), $"copy-of-{name}");
+        return createCopy => writer.Tell(new Write(createCopy), ActorRefs.NoSender);
     }
 
     /// <summary>Subscribes a member to a read copy. <paramref name="apply"/> is called sequentially for each update that arrives.</summary>
-    public static void Follow<TCopy>(ActorSystem system, string name, Action<TCopy> apply)
-        where TCopy : IInternalMessage => system.ActorOf(ActorProps.Of(() => new ReaderActor(KeyOf(name), copy => apply((TCopy)copy))), $"copy-of-{name}");
+    public static void Subscribe<TCopy>(ActorSystem system, string name, Action<TCopy> apply)
+        where TCopy : IInternalMessage => system.ActorOf(ActorProps.Of(() => new ReaderActor(CreateKey(name), copy => apply((TCopy)copy))), $"copy-of-{name}");
 
     // Akka's serializer always deserializes a register as a register of object.
-    private static LWWRegisterKey<object> KeyOf(string name) => new(name);
+    private static LWWRegisterKey<object> CreateKey(string name) => new(name);
 
-    private sealed record Write(Func<IInternalMessage> Make);
+    private sealed record Write(Func<IInternalMessage> CreateCopy);
 
-    private sealed record Free;
+    private sealed record IntervalElapsed;
 
     private sealed class WriterActor : HandlerActor, IWithTimers
     {
@@ -44,32 +44,32 @@ internal static class ReadCopies
         private Func<IInternalMessage>? _next;
         private bool _isBusy;
 
-        public WriterActor(LWWRegisterKey<object> key, TimeSpan pause)
+        public WriterActor(LWWRegisterKey<object> key, TimeSpan minInterval)
         {
             _key = key;
-            Receive<Write>(write => Next(write.Make));
+            Receive<Write>(write => PublishOrDefer(write.CreateCopy));
 
             // A member that did not acknowledge in time receives the update through gossip.
-            Receive<IUpdateResponse>(_ => Timers.StartSingleTimer(nameof(Free), new Free(), pause));
-            Receive<Free>(_ =>
+            Receive<IUpdateResponse>(_ => Timers.StartSingleTimer(nameof(IntervalElapsed), new IntervalElapsed(), minInterval));
+            Receive<IntervalElapsed>(_ =>
             {
                 _isBusy = false;
-                Next(_next);
+                PublishOrDefer(_next);
             });
         }
 
         public ITimerScheduler Timers { get; set; } = null!;
 
-        private void Next(Func<IInternalMessage>? make)
+        private void PublishOrDefer(Func<IInternalMessage>? createCopy)
         {
-            _next = make;
-            if (_isBusy || make is null)
+            _next = createCopy;
+            if (_isBusy || createCopy is null)
             {
                 return;
             }
 
             (_isBusy, _next) = (true, null);
-            var (self, copy) = (Akka.Cluster.Cluster.Get(Context.System).SelfUniqueAddress, make());
+            var (self, copy) = (Akka.Cluster.Cluster.Get(Context.System).SelfUniqueAddress, createCopy());
             DistributedData
                 .Get(Context.System)
                 .Replicator.Tell(Dsl.Update(_key, new LWWRegister<object>(self, copy), new WriteAll(WriteTimeout), register => register.WithValue(self, copy)));

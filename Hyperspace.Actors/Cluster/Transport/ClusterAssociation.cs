@@ -12,21 +12,21 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
 {
     // The size of one TLS record, so that small queued messages share a record.
     private const int BufferBytes = 16 * 1024;
-    private static readonly TimeSpan Farewell = TimeSpan.FromMilliseconds(200);
-    private readonly Channel<ByteString> _waiting = Channel.CreateUnbounded<ByteString>(new() { SingleReader = true });
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromMilliseconds(200);
+    private readonly Channel<ByteString> _sendQueue = Channel.CreateUnbounded<ByteString>(new() { SingleReader = true });
     private readonly TaskCompletionSource _written = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private long _waitingBytes;
+    private long _queuedBytes;
 
     /// <summary>Queues a message for sending. Returns false if more than the maximum message size is already queued, in which case Akka retries.</summary>
     public override bool Write(ByteString payload)
     {
-        if (Interlocked.Read(ref _waitingBytes) > ClusterLimits.MessageBytes || !_waiting.Writer.TryWrite(payload))
+        if (Interlocked.Read(ref _queuedBytes) > ClusterLimits.MaxMessageBytes || !_sendQueue.Writer.TryWrite(payload))
         {
             return false;
         }
 
-        Interlocked.Add(ref _waitingBytes, payload.Length);
+        Interlocked.Add(ref _queuedBytes, payload.Length);
         return true;
     }
 
@@ -36,8 +36,8 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
     /// <summary>Waits briefly for queued messages to be sent, then closes the connection.</summary>
     public async Task CloseAsync()
     {
-        _waiting.Writer.TryComplete();
-        await _written.Task.WaitAsync(Farewell).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _sendQueue.Writer.TryComplete();
+        await _written.Task.WaitAsync(FlushTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _closed.TrySetResult();
     }
 
@@ -47,7 +47,7 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(closing);
         Task[] both = [ReadAsync(stop.Token), WriteAsync(stop.Token)];
         await Task.WhenAny([.. both, _closed.Task]).ConfigureAwait(false);
-        _waiting.Writer.TryComplete();
+        _sendQueue.Writer.TryComplete();
         await stop.CancelAsync().ConfigureAwait(false);
 
         // Akka treats every failure as a disassociation, so the exceptions are ignored.
@@ -67,7 +67,7 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
         while (true)
         {
             await tls.ReadExactlyAsync(prefix, stop).ConfigureAwait(false);
-            if (BinaryPrimitives.ReadUInt32LittleEndian(prefix) is var length && length > 2L * ClusterLimits.MessageBytes)
+            if (BinaryPrimitives.ReadUInt32LittleEndian(prefix) is var length && length > 2L * ClusterLimits.MaxMessageBytes)
             {
                 return;
             }
@@ -83,14 +83,14 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
         var (buffered, prefix) = (new BufferedStream(tls, BufferBytes), new byte[sizeof(uint)]);
         try
         {
-            while (await _waiting.Reader.WaitToReadAsync(stop).ConfigureAwait(false))
+            while (await _sendQueue.Reader.WaitToReadAsync(stop).ConfigureAwait(false))
             {
-                while (_waiting.Reader.TryRead(out var message))
+                while (_sendQueue.Reader.TryRead(out var message))
                 {
                     BinaryPrimitives.WriteUInt32LittleEndian(prefix, (uint)message.Length);
                     await buffered.WriteAsync(prefix, stop).ConfigureAwait(false);
                     await buffered.WriteAsync(message.Memory, stop).ConfigureAwait(false);
-                    Interlocked.Add(ref _waitingBytes, -message.Length);
+                    Interlocked.Add(ref _queuedBytes, -message.Length);
                 }
 
                 await buffered.FlushAsync(stop).ConfigureAwait(false);

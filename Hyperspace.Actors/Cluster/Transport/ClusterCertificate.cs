@@ -30,7 +30,7 @@ internal static class ClusterCertificate
     /// <summary>Creates the server-side options for mutual TLS, in which both sides must present the cluster certificate.</summary>
     /// <param name="certificate">The peer's cluster certificate.</param>
     /// <param name="protocols">The ALPN protocols to accept. Older versions negotiate no protocol and are also accepted.</param>
-    public static SslServerAuthenticationOptions Server(X509Certificate2 certificate, params IEnumerable<SslApplicationProtocol> protocols) =>
+    public static SslServerAuthenticationOptions CreateServerOptions(X509Certificate2 certificate, params IEnumerable<SslApplicationProtocol> protocols) =>
         new()
         {
             ApplicationProtocols = [.. protocols],
@@ -40,7 +40,7 @@ internal static class ClusterCertificate
         };
 
     /// <summary>Creates the client-side options for mutual TLS, in which both sides must present the cluster certificate.</summary>
-    public static SslClientAuthenticationOptions Client(X509Certificate2 certificate) =>
+    public static SslClientAuthenticationOptions CreateClientOptions(X509Certificate2 certificate) =>
         new()
         {
             TargetHost = "hyperspace",

@@ -8,9 +8,9 @@ namespace Hyperspace.Actors.Cluster.Transport;
 /// <summary>Opens connections between the processes of a peer. Both sides authenticate with the peer's <see cref="ClusterCertificate"/>.</summary>
 internal static class ClusterConnection
 {
-    private const int IdleSeconds = 10;
-    private const int RepeatSeconds = 5;
-    private const int Repeats = 3;
+    private const int KeepAliveIdleSeconds = 10;
+    private const int KeepAliveIntervalSeconds = 5;
+    private const int KeepAliveRetryCount = 3;
 
     /// <summary>Opens a TLS connection to another process of this peer.</summary>
     /// <param name="address">The address of the process, as HOST:PORT.</param>
@@ -34,9 +34,9 @@ internal static class ClusterConnection
         {
             var port = int.Parse(address.AsSpan(colon + 1), CultureInfo.InvariantCulture);
             await socket.ConnectAsync(address[..colon], port, cancellationToken).ConfigureAwait(false);
-            KeepAlive(socket);
+            ConfigureSocket(socket);
             tls = new SslStream(new NetworkStream(socket, ownsSocket: true));
-            var options = ClusterCertificate.Client(certificate);
+            var options = ClusterCertificate.CreateClientOptions(certificate);
             options.ApplicationProtocols = protocol is { } wanted ? [wanted] : null;
             await tls.AuthenticateAsClientAsync(options, cancellationToken).ConfigureAwait(false);
             return tls;
@@ -52,12 +52,12 @@ internal static class ClusterConnection
     /// <summary>
     /// Disables Nagle's algorithm and enables TCP keep-alive, so that the connection closes within 30 seconds if the remote machine goes down.
     /// </summary>
-    public static void KeepAlive(Socket socket)
+    public static void ConfigureSocket(Socket socket)
     {
         socket.NoDelay = true;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, IdleSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, RepeatSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Repeats);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveIdleSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveRetryCount);
     }
 }

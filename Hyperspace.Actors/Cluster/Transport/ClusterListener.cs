@@ -15,19 +15,19 @@ internal sealed class ClusterListener : IAsyncDisposable
     /// <summary>The maximum duration of a TLS handshake.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
     private readonly Socket _socket;
     private readonly SslServerAuthenticationOptions _tls;
     private readonly Func<SslStream, IPEndPoint, CancellationToken, Task> _serve;
     private readonly TimeProvider _time;
     private readonly ILoggingAdapter _log;
-    private readonly SemaphoreSlim _handshakes = new(ClusterLimits.Handshakes);
+    private readonly SemaphoreSlim _handshakes = new(ClusterLimits.MaxPendingHandshakes);
     private readonly CancellationTokenSource _closing = new();
     private readonly Task _accepting;
 
     /// <summary>Creates the listener and starts accepting connections.</summary>
     /// <param name="endpoint">The endpoint to listen on.</param>
-    /// <param name="tls">The TLS options from <see cref="ClusterCertificate.Server"/>.</param>
+    /// <param name="tls">The TLS options from <see cref="ClusterCertificate.CreateServerOptions"/>.</param>
     /// <param name="serve">Serves a connection until it closes. The token is canceled when the listener is disposed.</param>
     /// <param name="time">The time provider.</param>
     /// <param name="log">The logger for failed handshakes.</param>
@@ -41,7 +41,7 @@ internal sealed class ClusterListener : IAsyncDisposable
     )
     {
         (_socket, _tls, _serve, _time, _log) = (endpoint.Bind(), tls, serve, time, log);
-        _socket.Listen(ClusterLimits.Handshakes);
+        _socket.Listen(ClusterLimits.MaxPendingHandshakes);
         Port = ((IPEndPoint)_socket.LocalEndPoint!).Port;
         _accepting = Task.Run(AcceptAsync);
     }
@@ -72,7 +72,7 @@ internal sealed class ClusterListener : IAsyncDisposable
             {
                 // The client disconnected, or the system is temporarily out of sockets.
                 _handshakes.Release();
-                await Task.Delay(Pause, _time, _closing.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(AcceptRetryDelay, _time, _closing.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (OperationCanceledException)
             {
@@ -89,7 +89,7 @@ internal sealed class ClusterListener : IAsyncDisposable
         await using var tls = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            ClusterConnection.KeepAlive(socket);
+            ClusterConnection.ConfigureSocket(socket);
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
             limit.CancelAfter(HandshakeTimeout);
             await tls.AuthenticateAsServerAsync(_tls, limit.Token).ConfigureAwait(false);

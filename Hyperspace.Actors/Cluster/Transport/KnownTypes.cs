@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Cluster.Transport;
 internal static partial class KnownTypes
 {
     // The framework types that the records' members use.
-    private static readonly Type[] Framework =
+    private static readonly Type[] FrameworkTypes =
     [
         typeof(object),
         typeof(string),
@@ -36,7 +36,7 @@ internal static partial class KnownTypes
     public static IReadOnlyList<Type> Records { get; } = [.. typeof(Refusal).Assembly.GetTypes().Where(IsRecord)];
 
     /// <summary>The types in <see cref="Records"/> and all implementations of <see cref="IInternalMessage"/>.</summary>
-    public static FrozenSet<Type> All => Everything.Records;
+    public static FrozenSet<Type> All => LazyTypes.Records;
 
     /// <summary>The parsers for the protobuf messages of Hyperspace.Contracts, keyed by full message name.</summary>
     public static FrozenDictionary<string, MessageParser> Messages => Parsers.ByName;
@@ -48,7 +48,7 @@ internal static partial class KnownTypes
         typeof(Envelope).Assembly.GetTypes().Where(type => type is { IsClass: true, IsAbstract: false } && type.IsAssignableTo(typeof(IMessage)));
 
     /// <summary>Returns whether lists with the given element type may be serialized.</summary>
-    public static bool IsElement(Type type) => Array.IndexOf(Framework, type) >= 0 || All.Contains(type) || type.IsAssignableTo(typeof(IMessage));
+    public static bool IsAllowedElement(Type type) => Array.IndexOf(FrameworkTypes, type) >= 0 || All.Contains(type) || type.IsAssignableTo(typeof(IMessage));
 
     private static bool IsRecord(Type type) =>
         type is { IsVisible: true, IsAbstract: false, ContainsGenericParameters: false }
@@ -56,7 +56,7 @@ internal static partial class KnownTypes
         && type.Namespace != typeof(Envelope).Namespace;
 
     /// <summary>Initialized when the first message is serialized, so that a single-process peer never scans its types.</summary>
-    private static class Everything
+    private static class LazyTypes
     {
         public static readonly FrozenSet<Type> Records =
         [
@@ -79,7 +79,7 @@ internal static partial class KnownTypes
     private sealed partial class NameFilter : ITypeFilter
     {
         private readonly Lazy<FrozenSet<string>> _names = new(() =>
-            Framework
+            FrameworkTypes
                 .Concat(All)
                 .SelectMany(type => type.IsValueType ? new[] { type, typeof(Nullable<>).MakeGenericType(type) } : [type])
                 .SelectMany(type => new[] { type, type.MakeArrayType() })
@@ -100,10 +100,10 @@ internal static partial class KnownTypes
 /// <summary>The Hyperion surrogate for a protobuf message that is nested in a record.</summary>
 internal sealed record WireMessage(string Name, byte[] Bytes)
 {
-    public static WireMessage Of(IMessage message) => new(Known(message.Descriptor.FullName).Name, message.ToByteArray());
+    public static WireMessage From(IMessage message) => new(Resolve(message.Descriptor.FullName).Name, message.ToByteArray());
 
-    public IMessage Open() => Known(Name).Parser.ParseFrom(Bytes);
+    public IMessage ToMessage() => Resolve(Name).Parser.ParseFrom(Bytes);
 
-    private static (string Name, MessageParser Parser) Known(string name) =>
+    private static (string Name, MessageParser Parser) Resolve(string name) =>
         KnownTypes.Messages.TryGetValue(name, out var parser) ? (name, parser) : throw new InvalidDataException($"Unknown protobuf message type '{name}'.");
 }

@@ -30,17 +30,17 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
                 .WithDisallowUnsafeType(true)
                 .WithTypeFilter(KnownTypes.Filter)
                 .WithSerializerFactory([new ListsAsArrays(), new MapsAsDictionaries()])
-                .WithSurrogates([Surrogate.Create<IMessage, WireMessage>(WireMessage.Of, wire => wire.Open())])
+                .WithSurrogates([Surrogate.Create<IMessage, WireMessage>(WireMessage.From, wire => wire.ToMessage())])
         )
     );
 
     /// <summary>
     /// Precompiles the serializers for session, channel and cluster messages, so that the calls on a member's first shards do not wait for compilation.
     /// </summary>
-    public static void Prepare()
+    public static void WarmUp()
     {
-        string?[] spread = [typeof(SessionView).Namespace, typeof(PayeeChannelView).Namespace];
-        foreach (var type in KnownTypes.All.Where(type => spread.Contains(type.Namespace) || type.IsAssignableTo(typeof(IInternalMessage))))
+        string?[] shardedNamespaces = [typeof(SessionView).Namespace, typeof(PayeeChannelView).Namespace];
+        foreach (var type in KnownTypes.All.Where(type => shardedNamespaces.Contains(type.Namespace) || type.IsAssignableTo(typeof(IInternalMessage))))
         {
             Shared.Value.GetSerializerByType(type);
         }
@@ -83,14 +83,14 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
     private sealed class ListsAsArrays : ValueSerializerFactory
     {
         public override bool CanSerialize(Serializer serializer, Type type) =>
-            !type.IsArray && type.IsClass && type != typeof(string) && ElementOf(type) is { } element && KnownTypes.IsElement(element);
+            !type.IsArray && type.IsClass && type != typeof(string) && GetListElementType(type) is { } element && KnownTypes.IsAllowedElement(element);
 
         public override bool CanDeserialize(Serializer serializer, Type type) => false;
 
         public override ValueSerializer BuildSerializer(Serializer serializer, Type type, ConcurrentDictionary<Type, ValueSerializer> typeMapping)
         {
-            var element = ElementOf(type)!;
-            var copy = new Converted(serializer, element.MakeArrayType(), value =>
+            var element = GetListElementType(type)!;
+            var copy = new ConvertingSerializer(serializer, element.MakeArrayType(), value =>
             {
                 var items = ((System.Collections.IEnumerable)value).Cast<object>().ToArray();
                 var array = Array.CreateInstance(element, items.Length);
@@ -100,9 +100,9 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
             return typeMapping.GetOrAdd(type, copy);
         }
 
-        private static Type? ElementOf(Type type) =>
+        private static Type? GetListElementType(Type type) =>
             type.GetInterfaces()
-                .FirstOrDefault(face => face.IsGenericType && face.GetGenericTypeDefinition() == typeof(IReadOnlyList<>))
+                .FirstOrDefault(interfaceType => interfaceType.IsGenericType && interfaceType.GetGenericTypeDefinition() == typeof(IReadOnlyList<>))
                 ?.GetGenericArguments()[0];
     }
 
@@ -117,13 +117,13 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
         public override ValueSerializer BuildSerializer(Serializer serializer, Type type, ConcurrentDictionary<Type, ValueSerializer> typeMapping) =>
             typeMapping.GetOrAdd(
                 type,
-                new Converted(serializer, typeof(Dictionary<string, string>), value => new Dictionary<string, string>(
+                new ConvertingSerializer(serializer, typeof(Dictionary<string, string>), value => new Dictionary<string, string>(
                     (IReadOnlyDictionary<string, string>)value
                 ))
             );
     }
 
-    private sealed class Converted(Serializer serializer, Type written, Func<object, object> convert) : ValueSerializer
+    private sealed class ConvertingSerializer(Serializer serializer, Type written, Func<object, object> convert) : ValueSerializer
     {
         private readonly ValueSerializer _inner = serializer.GetSerializerByType(written);
 

@@ -78,7 +78,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     protected abstract int RememberedRequests { get; }
 
     /// <summary>The cluster in which the actor can move between processes, or null if the peer is not clustered.</summary>
-    protected PeerCluster? Cluster { get; } = PeerCluster.Of(Context.System);
+    protected PeerCluster? Cluster { get; } = PeerCluster.For(Context.System);
 
     private Func<TState, object> SnapshotOf { get; }
 
@@ -91,13 +91,13 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     protected override void PreStart()
     {
-        Cluster?.DeferringEntities.TryAdd(Self, true);
+        Cluster?.EntitiesWithPendingEvents.TryAdd(Self, true);
         base.PreStart();
     }
 
     protected override void PostStop()
     {
-        Cluster?.DeferringEntities.TryRemove(Self, out _);
+        Cluster?.EntitiesWithPendingEvents.TryRemove(Self, out _);
         base.PostStop();
     }
 

@@ -124,7 +124,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
                 Context.System.Report(new MoneyEarned(AmountOf(metered.AmountMicro)));
                 break;
             case PayeeChannelEvents.Refunded refunded:
-                Context.System.Report(new MoneyReturned(AmountOf(refunded.AmountMicro)));
+                Context.System.Report(new MoneyRefunded(AmountOf(refunded.AmountMicro)));
                 break;
             case PayeeChannelEvents.Opened opened:
                 Log.Info("Incoming channel opened by {0}: {1}", opened.PayerPeerId, State.ChannelId);

@@ -39,7 +39,7 @@ public static class ChargeExtensions
                     var time = resolver.GetService<TimeProvider>();
                     return key => ActorProps.Of(() => new ChargeActor(new PayerKey(key), pay, times, time, registry));
                 },
-                EntityExtensions.IdOf<IChargeMessage>(message => message.PayerKey.Value)
+                EntityExtensions.CreateIdExtractor<IChargeMessage>(message => message.PayerKey.Value)
             )
             .AddStartup((_, registry) => options.Chains.Count == 0 ? Task.CompletedTask : ActivateAllAsync(registry.Get<ActorKeys.ChargedPayers>()));
 

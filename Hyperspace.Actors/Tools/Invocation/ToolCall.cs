@@ -124,7 +124,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         {
             cluster.RunningCalls.TryRemove(_reserved ?? "", out _);
             cluster.RunningCalls[_reserved = RequestId] = true;
-            _channel ??= channelKey is null ? null : await cluster.UseOf<ActorKeys.PayerChannels>().BeginAsync(channelKey, default).ConfigureAwait(false);
+            _channel ??= channelKey is null ? null : await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(channelKey, default).ConfigureAwait(false);
         }
 
         return await services

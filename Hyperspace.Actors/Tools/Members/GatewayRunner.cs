@@ -28,14 +28,14 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
     /// <summary>Registers the gateway's handlers that prepare and run tools for members.</summary>
     public static void Serve(PeerCluster cluster, ToolCatalog catalog)
     {
-        cluster.Inbound.HandleOnce<Prepare>(
+        cluster.Inbound.HandleUnary<Prepare>(
             async (asked, stop) =>
                 await catalog
                     .Runners.For(asked.Tool.Provider)
                     .PrepareAsync(DefinitionOf(asked.Tool), asked.Tool.Provider.Configuration, stop)
                     .ConfigureAwait(false)
         );
-        cluster.Inbound.HandleOnce<Run>(
+        cluster.Inbound.HandleUnary<Run>(
             async (asked, stop) =>
             {
                 var (started, provider, definition) = (Stopwatch.GetTimestamp(), asked.Tool.Provider, DefinitionOf(asked.Tool));

@@ -81,10 +81,10 @@ internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, Too
         }
 
         var (region, shards, entityId) = request.Voucher is { ChannelId.Length: 32 } voucher
-            ? (registry.Get<ActorKeys.PayeeChannels>(), cluster.UseOf<ActorKeys.PayeeChannels>(), ChannelIds.ToId(voucher.ChannelId.Span).Value)
-            : (registry.Get<CallerActor>(), cluster.UseOf<CallerActor>(), caller);
+            ? (registry.Get<ActorKeys.PayeeChannels>(), cluster.GetShardUsage<ActorKeys.PayeeChannels>(), ChannelIds.ToId(voucher.ChannelId.Span).Value)
+            : (registry.Get<CallerActor>(), cluster.GetShardUsage<CallerActor>(), caller);
         var serve = new ServeInvocation(caller, call.Payload.ToArray(), call.Deadline, catalog.Version);
-        var use = await shards.BeginAsync(entityId, cancellationToken).ConfigureAwait(false);
+        var use = await shards.PinAsync(entityId, cancellationToken).ConfigureAwait(false);
         var (last, goesOn) = ((byte[]?)null, request is { Voucher: null, ToEnd: true });
 
         // Call limits do not count a canceled call, even if it is still running in its process, so charge it to the response budget.
@@ -110,7 +110,7 @@ internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, Too
             // The run continues, and the caller may retry to get its result.
             if (last is null && goesOn && cancellationToken.IsCancellationRequested)
             {
-                shards.Keep(entityId, catalog.State.Tools.TryGetValue(request.Tool, out var tool) ? calls.LongestRunOf(tool) : TimeSpan.Zero);
+                shards.PinFor(entityId, catalog.State.Tools.TryGetValue(request.Tool, out var tool) ? calls.LongestRunOf(tool) : TimeSpan.Zero);
             }
 
             await cancelling.DisposeAsync().ConfigureAwait(false);

@@ -27,7 +27,7 @@ internal static class MemberToolsExtensions
     public static AkkaConfigurationBuilder WithCallers(this AkkaConfigurationBuilder builder) =>
         builder.WithShardedEntities<CallerActor>(
             "callers",
-            (system, _, _) => _ => ActorProps.Of(() => new CallerActor(PeerCluster.Of(system)!)),
+            (system, _, _) => _ => ActorProps.Of(() => new CallerActor(PeerCluster.For(system)!)),
             message => message is ICallCommand call && !ChannelIds.IsText(call.EntityId) ? call.EntityId : null
         );
 
@@ -46,7 +46,7 @@ internal static class MemberToolsExtensions
                         resolver.GetService<HybridClock>(),
                         resolver.GetService<TimeProvider>()
                     );
-                    var cluster = PeerCluster.Of(system)!;
+                    var cluster = PeerCluster.For(system)!;
                     var http = new HttpRunner(new SignedRequests(peer.Identity, peer.Time));
                     system.CloseAtEnd(http.Dispose);
 

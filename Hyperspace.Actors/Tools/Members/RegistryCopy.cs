@@ -16,7 +16,7 @@ internal sealed class RegistryCopy
     private volatile Known _known = new(0);
 
     /// <summary>Creates the read copy on a member and keeps <paramref name="catalog"/> up to date.</summary>
-    public RegistryCopy(ActorSystem system, ToolCatalog catalog) => ReadCopies.Follow<Content>(system, Name, copy =>
+    public RegistryCopy(ActorSystem system, ToolCatalog catalog) => ReadCopies.Subscribe<Content>(system, Name, copy =>
         {
             catalog.State = (ToolRegistryState)ToolsJournal.Format.FromBytes(copy.Manifest, copy.Snapshot);
             var former = _known;
@@ -27,7 +27,7 @@ internal sealed class RegistryCopy
     /// <summary>Creates the action that the gateway invokes to publish the current catalog to the members.</summary>
     public static Action Writer(ActorSystem system, ToolCatalog catalog)
     {
-        var write = ReadCopies.Writer(system, Name, Pause);
+        var write = ReadCopies.CreatePublisher(system, Name, Pause);
         return () =>
         {
             var (version, tools) = (catalog.Version, catalog.State.Tools);
@@ -41,13 +41,13 @@ internal sealed class RegistryCopy
         };
     }
 
-    /// <summary>Waits until the copy has at least the given version. Returns false if <see cref="ClusterLimits.CopyWait"/> elapses first.</summary>
+    /// <summary>Waits until the copy has at least the given version. Returns false if <see cref="ClusterLimits.ReadCopyTimeout"/> elapses first.</summary>
     public async ValueTask<bool> ReachesAsync(long version, TimeProvider time, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
         while (_known is var known && known.Version < version)
         {
-            var left = ClusterLimits.CopyWait - time.GetElapsedTime(started);
+            var left = ClusterLimits.ReadCopyTimeout - time.GetElapsedTime(started);
             if (left <= TimeSpan.Zero)
             {
                 return false;

@@ -161,10 +161,10 @@ internal sealed class StoppedPeerDiagnosis(string dataDirectory, Func<(PeerOptio
             _checked.Add("database");
             try
             {
-                var members = await PeerMember.ReadAsync(database.Url, cancellationToken);
+                var members = await ProcessInfo.ListAsync(database.Url, cancellationToken);
                 if (
                     database.Cluster is not null
-                    && members.Any(member => member is { IsActive: true, IsSilent: false } && member.Host == Environment.MachineName)
+                    && members.Any(member => member is { IsLeader: true, IsUnresponsive: false } && member.Host == Environment.MachineName)
                 )
                 {
                     // The leader on this machine legitimately holds the ports, and this process would start as a follower.

@@ -97,10 +97,10 @@ internal static class ClusterCommand
             {
                 var options = database.Read(parsed)
                     ?? throw CommandException.Usage("No database is configured. Specify one with --database, HYPERSPACE_DATABASE or 'database' in config.json.");
-                IReadOnlyList<PeerMember> members;
+                IReadOnlyList<ProcessInfo> members;
                 try
                 {
-                    members = await PeerMember.ReadAsync(options.Url, cancellationToken);
+                    members = await ProcessInfo.ListAsync(options.Url, cancellationToken);
                 }
                 catch (DatabaseException e)
                 {
@@ -117,24 +117,24 @@ internal static class ClusterCommand
                     Print.Table(rows, ["state", "host", "process", "listen", "calls", "served", "since"]);
                 }
 
-                return members.Any(m => m.IsActive && !m.IsSilent) ? 0 : 1;
+                return members.Any(m => m.IsLeader && !m.IsUnresponsive) ? 0 : 1;
             }
         );
     }
 
-    private static JsonObject Row(PeerMember member) =>
+    private static JsonObject Row(ProcessInfo member) =>
         new()
         {
             ["state"] =
-                member.IsSilent ? "silent"
-                : member.IsActive ? "runs the peer"
+                member.IsUnresponsive ? "silent"
+                : member.IsLeader ? "runs the peer"
                 : member.IsMember ? "shares the work"
                 : "stands by",
             ["host"] = member.Host,
             ["process"] = member.ProcessId,
             ["listen"] = member.Address,
-            ["calls"] = member.Calls,
-            ["served"] = member.Served,
+            ["calls"] = member.InFlightCallCount,
+            ["served"] = member.ServedCallCount,
             ["since"] = member.Since,
         };
 

@@ -36,7 +36,7 @@ internal sealed class StandbyListener(StandbyProcesses processes, ProcessStatus 
             var standby = new StandbyListener(processes, status, time, log);
             standby._listener = new ClusterListener(
                 endpoint,
-                ClusterCertificate.Server(certificate, ForwardedConnection.Protocol),
+                ClusterCertificate.CreateServerOptions(certificate, ForwardedConnection.Protocol),
                 standby.ServeAsync,
                 time,
                 log

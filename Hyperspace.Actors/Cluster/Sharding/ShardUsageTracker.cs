@@ -7,32 +7,32 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// Counts the in-flight calls in each shard of a region. It runs on the gateway, which all calls pass through. A starting entity treats its open calls as lost,
 /// so a shard is moved only when it has no in-flight calls. This type is thread-safe.
 /// </summary>
-internal sealed class ShardUse(TimeProvider time)
+internal sealed class ShardUsageTracker(TimeProvider time)
 {
     // Long enough for the region to start buffering messages itself. The shard's next allocation releases the hold earlier.
-    private static readonly TimeSpan HandOff = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan HandOffTimeout = TimeSpan.FromSeconds(3);
 
     // Back off after a failed drain, because each attempt delays calls.
-    private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(30);
-    private static readonly IMessageExtractor Hash = HashCodeMessageExtractor.Create(ClusterLimits.Shards, _ => null);
+    private static readonly TimeSpan FailedDrainBackoff = TimeSpan.FromSeconds(30);
+    private static readonly IMessageExtractor Hash = HashCodeMessageExtractor.Create(ClusterLimits.ShardCount, _ => null);
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Shard> _shards = new(StringComparer.Ordinal);
 
     /// <summary>Returns the id of the shard that contains an entity.</summary>
-    public static string ShardOf(string entityId) => Hash.ShardId(entityId);
+    public static string GetShardId(string entityId) => Hash.ShardId(entityId);
 
     /// <summary>Pins an entity to its process until the returned object is disposed. Waits first if the entity's shard is about to move.</summary>
-    public async ValueTask<IDisposable> BeginAsync(string entityId, CancellationToken cancellationToken)
+    public async ValueTask<IDisposable> PinAsync(string entityId, CancellationToken cancellationToken)
     {
         while (true)
         {
             Task moved;
             lock (_gate)
             {
-                var shard = Find(ShardOf(entityId));
+                var shard = GetOrAddShard(GetShardId(entityId));
                 if (shard.Hold is null)
                 {
-                    return new Use(this, shard, shard.Began.AddLast(time.GetTimestamp()));
+                    return new Pin(this, shard, shard.CallStartTimes.AddLast(time.GetTimestamp()));
                 }
 
                 moved = shard.Hold.Released.Task;
@@ -43,12 +43,12 @@ internal sealed class ShardUse(TimeProvider time)
     }
 
     /// <summary>Pins an entity to its process for a duration, for a run that continues there while no caller is waiting for it.</summary>
-    public void Keep(string entityId, TimeSpan duration)
+    public void PinFor(string entityId, TimeSpan duration)
     {
         lock (_gate)
         {
-            var (shard, until) = (Find(ShardOf(entityId)), time.GetUtcNow() + duration);
-            shard.KeptUntil = until > shard.KeptUntil ? until : shard.KeptUntil;
+            var (shard, until) = (GetOrAddShard(GetShardId(entityId)), time.GetUtcNow() + duration);
+            shard.PinnedUntil = until > shard.PinnedUntil ? until : shard.PinnedUntil;
         }
     }
 
@@ -62,25 +62,25 @@ internal sealed class ShardUse(TimeProvider time)
         Shard shard;
         lock (_gate)
         {
-            shard = Find(shardId);
+            shard = GetOrAddShard(shardId);
             if (
                 shard.Hold is not null
-                || time.GetUtcNow() < shard.KeptUntil
-                || (shard.Began.First is { } oldest && time.GetElapsedTime(oldest.Value) > ClusterLimits.ShardHold)
-                || (shard is { Began.Count: > 0, FailedAt: { } failed } && time.GetElapsedTime(failed) < AfterFailure)
+                || time.GetUtcNow() < shard.PinnedUntil
+                || (shard.CallStartTimes.First is { } oldest && time.GetElapsedTime(oldest.Value) > ClusterLimits.ShardDrainTimeout)
+                || (shard is { CallStartTimes.Count: > 0, FailedAt: { } failed } && time.GetElapsedTime(failed) < FailedDrainBackoff)
             )
             {
                 return false;
             }
 
             shard.Hold = hold;
-            shard.TellIfUnused();
+            shard.SignalIfDrained();
         }
 
-        await hold.Unused.Task.WaitAsync(ClusterLimits.ShardHold, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await hold.Drained.Task.WaitAsync(ClusterLimits.ShardDrainTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_gate)
         {
-            if (hold.Unused.Task.IsCompleted && time.GetUtcNow() >= shard.KeptUntil)
+            if (hold.Drained.Task.IsCompleted && time.GetUtcNow() >= shard.PinnedUntil)
             {
                 _ = ReleaseLaterAsync(shard, hold);
                 return true;
@@ -97,25 +97,25 @@ internal sealed class ShardUse(TimeProvider time)
     {
         lock (_gate)
         {
-            var shard = Find(shardId);
+            var shard = GetOrAddShard(shardId);
             shard.Release(shard.Hold);
         }
     }
 
     private async Task ReleaseLaterAsync(Shard shard, Hold hold)
     {
-        await hold.Released.Task.WaitAsync(HandOff, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await hold.Released.Task.WaitAsync(HandOffTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         lock (_gate)
         {
             shard.Release(hold);
         }
     }
 
-    private Shard Find(string shardId) => _shards.TryGetValue(shardId, out var shard) ? shard : _shards[shardId] = new Shard();
+    private Shard GetOrAddShard(string shardId) => _shards.TryGetValue(shardId, out var shard) ? shard : _shards[shardId] = new Shard();
 
     private sealed class Hold
     {
-        public TaskCompletionSource Unused { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource Drained { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public TaskCompletionSource Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
@@ -123,19 +123,19 @@ internal sealed class ShardUse(TimeProvider time)
     private sealed class Shard
     {
         /// <summary>The start timestamps of the in-flight calls, oldest first.</summary>
-        public LinkedList<long> Began { get; } = new();
+        public LinkedList<long> CallStartTimes { get; } = new();
 
         public Hold? Hold { get; set; }
 
         public long? FailedAt { get; set; }
 
-        public DateTimeOffset KeptUntil { get; set; }
+        public DateTimeOffset PinnedUntil { get; set; }
 
-        public void TellIfUnused()
+        public void SignalIfDrained()
         {
-            if (Began.Count == 0)
+            if (CallStartTimes.Count == 0)
             {
-                Hold?.Unused.TrySetResult();
+                Hold?.Drained.TrySetResult();
             }
         }
 
@@ -146,14 +146,14 @@ internal sealed class ShardUse(TimeProvider time)
         }
     }
 
-    private sealed class Use(ShardUse all, Shard shard, LinkedListNode<long> began) : IDisposable
+    private sealed class Pin(ShardUsageTracker tracker, Shard shard, LinkedListNode<long> startTime) : IDisposable
     {
         public void Dispose()
         {
-            lock (all._gate)
+            lock (tracker._gate)
             {
-                began.List?.Remove(began);
-                shard.TellIfUnused();
+                startTime.List?.Remove(startTime);
+                shard.SignalIfDrained();
             }
         }
     }

@@ -5,15 +5,15 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
-/// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by <see cref="Election.PeerLock"/>, not
+/// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by <see cref="Election.LeaderLock"/>, not
 /// by this table.
 /// </summary>
-internal static class ProcessTable
+internal static class HeartbeatTable
 {
     /// <summary>Records a heartbeat for a process, reads the leader's addresses, and removes processes that have sent no heartbeat for a minute.</summary>
-    public static async Task ShowAsync(NpgsqlConnection connection, Guid process, bool isActive, ProcessStatus status, CancellationToken cancellationToken)
+    public static async Task HeartbeatAsync(NpgsqlConnection connection, Guid process, bool isLeader, ProcessStatus status, CancellationToken cancellationToken)
     {
-        var gateway = isActive ? status.Gateway : null;
+        var gateway = isLeader ? status.Gateway : null;
         await using var command = connection.Command(
             """
             WITH gone AS (DELETE FROM hyperspace.processes WHERE seen < now() - interval '1 minute' AND id <> $1),
@@ -28,41 +28,41 @@ internal static class ProcessTable
             process,
             Environment.MachineName,
             Environment.ProcessId,
-            isActive,
+            isLeader,
             status.Calls,
-            (isActive ? status.Address : null) ?? "",
+            (isLeader ? status.Address : null) ?? "",
             gateway?.Address ?? "",
             gateway?.Term ?? 0,
             gateway?.Build ?? "",
             gateway?.Settings ?? "",
-            !isActive && status.IsMember,
+            !isLeader && status.IsMember,
             status.Served
         );
-        await using var active = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
-        var isThere = await active.ReadAsync(cancellationToken).ConfigureAwait(false);
-        status.ActiveAddress = isThere ? active[0] as string : null;
+        await using var leader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        var hasLeader = await leader.ReadAsync(cancellationToken).ConfigureAwait(false);
+        status.ActiveAddress = hasLeader ? leader[0] as string : null;
         status.ActiveGateway =
-            isThere && active[1] is string address ? new GatewayEntry(address, active.GetInt64(2), active.GetString(3), active.GetString(4)) : null;
+            hasLeader && leader[1] is string address ? new GatewayEntry(address, leader.GetInt64(2), leader.GetString(3), leader.GetString(4)) : null;
     }
 
     /// <summary>
     /// Terminates the database connection of a leader that holds the lock but has sent no heartbeat within the timeout. The machine of a hung process keeps the
     /// connection open, so the lock would otherwise never be released.
     /// </summary>
-    public static async Task EndSilentAsync(NpgsqlConnection connection, TimeSpan silence, CancellationToken cancellationToken)
+    public static async Task TerminateUnresponsiveLeaderAsync(NpgsqlConnection connection, TimeSpan timeout, CancellationToken cancellationToken)
     {
         await using var command = connection.Command(
             """
             SELECT pg_terminate_backend(backend) FROM hyperspace.processes
             WHERE is_active AND seen < now() - $1 AND backend IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted)
             """,
-            silence
+            timeout
         );
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Terminates the database connections that are in the middle of a write from an earlier term.</summary>
-    public static async Task EndWritersAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    public static async Task TerminateStaleWritersAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var command = connection.Command(
             """
@@ -79,7 +79,7 @@ internal static class ProcessTable
     /// Terminates the database connections of members that have been stalled in a write for longer than the timeout, because they would block readers and other
     /// writers.
     /// </summary>
-    public static async Task EndStalledMembersAsync(NpgsqlConnection connection, TimeSpan silence, CancellationToken cancellationToken)
+    public static async Task TerminateStalledMembersAsync(NpgsqlConnection connection, TimeSpan timeout, CancellationToken cancellationToken)
     {
         // Call the function directly, because the joins of the pg_stat_activity view would be planned on every heartbeat.
         await using var command = connection.Command(
@@ -89,7 +89,7 @@ internal static class ProcessTable
             AND wait_event = 'ClientRead' AND xact_start < now() - $2
             """,
             PostgresConnection.Member,
-            silence
+            timeout
         );
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -102,7 +102,7 @@ internal static class ProcessTable
     }
 
     /// <summary>Lists all processes, leader first.</summary>
-    public static async Task<IReadOnlyList<PeerMember>> ReadAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<ProcessInfo>> ListAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         // Read the newer columns through JSON, because they do not exist while only older builds use the database.
         await using var command = connection.Command(
@@ -113,20 +113,20 @@ internal static class ProcessTable
             """
         );
         await using var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
-        var members = new List<PeerMember>();
+        var processes = new List<ProcessInfo>();
         while (await row.ReadAsync(cancellationToken).ConfigureAwait(false))
         {
-            members.Add(
-                new PeerMember(row.GetString(0), row.GetInt32(1), row.GetBoolean(2), row.GetFieldValue<DateTimeOffset>(3), row.GetFieldValue<TimeSpan>(4))
+            processes.Add(
+                new ProcessInfo(row.GetString(0), row.GetInt32(1), row.GetBoolean(2), row.GetFieldValue<DateTimeOffset>(3), row.GetFieldValue<TimeSpan>(4))
                 {
-                    Calls = row.GetInt32(5),
+                    InFlightCallCount = row.GetInt32(5),
                     Address = row.IsDBNull(6) ? null : row.GetString(6),
                     IsMember = row.GetBoolean(7),
-                    Served = row.GetInt64(8),
+                    ServedCallCount = row.GetInt64(8),
                 }
             );
         }
 
-        return members;
+        return processes;
     }
 }

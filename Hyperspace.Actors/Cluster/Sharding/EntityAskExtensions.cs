@@ -6,7 +6,7 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>Extension methods that send requests to sessions and channels, which may run in another process.</summary>
-public static class EntityQuestions
+public static class EntityAskExtensions
 {
     /// <summary>
     /// Sends a command to a local actor or region and waits for the reply. In a cluster, an idempotent command is resent each time a member is removed. For
@@ -14,10 +14,10 @@ public static class EntityQuestions
     /// </summary>
     /// <exception cref="AskTimeoutException">No reply arrived within the timeout.</exception>
     public static Task<object> AskEntityAsync(this IActorRef actor, object command, TimeSpan timeout, CancellationToken cancellationToken = default) =>
-        (actor is ActorRefWithCell local ? PeerCluster.Of(local.Underlying.System) : null) switch
+        (actor is ActorRefWithCell local ? PeerCluster.For(local.Underlying.System) : null) switch
         {
-            { } cluster when IsRepeatable(command) => AskAgainAsync(cluster, actor, command, timeout, cancellationToken),
-            { } cluster when command is IPayerChannelMessage paying and not MeteringCommands.Raise => AskInPlaceAsync(
+            { } cluster when IsIdempotent(command) => AskWithRetryAsync(cluster, actor, command, timeout, cancellationToken),
+            { } cluster when command is IPayerChannelMessage paying and not MeteringCommands.Raise => AskPinnedAsync(
                 cluster,
                 actor,
                 paying,
@@ -27,7 +27,7 @@ public static class EntityQuestions
             _ => actor.Ask<object>(command, timeout, cancellationToken),
         };
 
-    private static bool IsRepeatable(object command) =>
+    private static bool IsIdempotent(object command) =>
         command
             is ISessionMessage
                 or PayeeChannelCommands.Get
@@ -40,33 +40,33 @@ public static class EntityQuestions
                 or PayerChannelCommands.ApplyRefund
                 or MeteringCommands.EndStream;
 
-    private static async Task<object> AskInPlaceAsync(
+    private static async Task<object> AskPinnedAsync(
         PeerCluster cluster,
         IActorRef region,
         IPayerChannelMessage command,
         TimeSpan timeout,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        using var use = await cluster.UseOf<ActorKeys.PayerChannels>().BeginAsync(command.ChannelKey.ToString(), stop).ConfigureAwait(false);
-        return await region.Ask<object>(command, timeout, stop).ConfigureAwait(false);
+        using var pin = await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(command.ChannelKey.ToString(), cancellationToken).ConfigureAwait(false);
+        return await region.Ask<object>(command, timeout, cancellationToken).ConfigureAwait(false);
     }
 
-    private static async Task<object> AskAgainAsync(PeerCluster cluster, IActorRef region, object command, TimeSpan timeout, CancellationToken stop)
+    private static async Task<object> AskWithRetryAsync(PeerCluster cluster, IActorRef region, object command, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var (removal, replyTo) = (cluster.NextRemoval, (IActorRef?)null);
-        var answer = region.Ask<object>(Remember, timeout, stop);
-        while (await Task.WhenAny(answer, removal).ConfigureAwait(false) != answer)
+        var reply = region.Ask<object>(CaptureReplyTo, timeout, cancellationToken);
+        while (await Task.WhenAny(reply, removal).ConfigureAwait(false) != reply)
         {
             removal = cluster.NextRemoval;
             region.Tell(command, replyTo);
         }
 
-        return await answer.ConfigureAwait(false);
+        return await reply.ConfigureAwait(false);
 
-        object Remember(IActorRef asker)
+        object CaptureReplyTo(IActorRef caller)
         {
-            replyTo = asker;
+            replyTo = caller;
             return command;
         }
     }

@@ -15,32 +15,32 @@ namespace Hyperspace.Actors.Cluster.Election;
 /// closes, and a term number that acts as a fencing token. The database accepts writes only from the current term, so a leader that has unknowingly lost the
 /// lock cannot write alongside its successor.
 /// </summary>
-public sealed class DatabaseLease : IAsyncDisposable
+public sealed class LeaderElectionLease : IAsyncDisposable
 {
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(500);
 
     // Allows time for the lock of a just-killed process to be released.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan InitialLockTimeout = TimeSpan.FromSeconds(3);
 
     // The leader sends a heartbeat twice a second unless it hangs.
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LeaderHeartbeatTimeout = TimeSpan.FromSeconds(10);
 
     // After a database outage, the previous leader has this long to reacquire the lock.
-    private static readonly TimeSpan Precedence = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LeaderReconnectGracePeriod = TimeSpan.FromSeconds(3);
 
     // A follower that is still warming up waits this long, so that a follower that is ready wins the election.
-    private static readonly TimeSpan Courtesy = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan WarmUpYieldDelay = TimeSpan.FromMilliseconds(250);
     private readonly DatabaseOptions _database;
-    private readonly string _text;
+    private readonly string _connectionString;
     private readonly TimeProvider _time;
-    private readonly Guid _process = Guid.NewGuid();
+    private readonly Guid _instanceId = Guid.NewGuid();
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private NpgsqlConnection? _connection;
-    private Task _keeping = Task.CompletedTask;
+    private Task _heartbeatLoop = Task.CompletedTask;
 
-    private DatabaseLease(DatabaseOptions database, TimeProvider time) =>
-        (_database, _time, _text) = (database, time, PostgresConnection.Text(database.Url, isPooled: false));
+    private LeaderElectionLease(DatabaseOptions database, TimeProvider time) =>
+        (_database, _time, _connectionString) = (database, time, PostgresConnection.Text(database.Url, isPooled: false));
 
     /// <summary>The term in which this process is the leader.</summary>
     public long Term { get; private set; }
@@ -60,31 +60,31 @@ public sealed class DatabaseLease : IAsyncDisposable
     /// <param name="database">The database options.</param>
     /// <param name="dataDirectory">The directory that contains the peer's keys. Keys are created for a new peer.</param>
     /// <param name="time">The time provider.</param>
-    /// <param name="standingBy">Called once with the current leader when this process starts waiting as a follower.</param>
+    /// <param name="onFollower">Called once with the current leader when this process starts waiting as a follower.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="DatabaseException">
     /// The database is unusable or belongs to another peer, or another process is the leader and no cluster is configured.
     /// </exception>
-    public static async Task<DatabaseLease> TakeAsync(
+    public static async Task<LeaderElectionLease> AcquireAsync(
         DatabaseOptions database,
         string dataDirectory,
         TimeProvider time,
-        Action<PeerMember?> standingBy,
+        Action<ProcessInfo?> onFollower,
         CancellationToken cancellationToken
     )
     {
-        var lease = new DatabaseLease(database, time);
+        var lease = new LeaderElectionLease(database, time);
         try
         {
             var connection = await lease.ConnectAsync(cancellationToken).ConfigureAwait(false);
             await PostgresSchema.MakeAsync(connection, time, cancellationToken).ConfigureAwait(false);
-            await PeerTable.EnrolAsync(connection, database, dataDirectory, time, cancellationToken).ConfigureAwait(false);
-            await JournalMove.AnnounceAsync(connection, dataDirectory, cancellationToken).ConfigureAwait(false);
-            await lease.WaitAsync(dataDirectory, standingBy, cancellationToken).ConfigureAwait(false);
+            await PeerFencingTable.RegisterPeerAsync(connection, database, dataDirectory, time, cancellationToken).ConfigureAwait(false);
+            await JournalMigration.RegisterPendingAsync(connection, dataDirectory, cancellationToken).ConfigureAwait(false);
+            await lease.WaitForLeadershipAsync(dataDirectory, onFollower, cancellationToken).ConfigureAwait(false);
 
             // Start the heartbeats before the migration, which can take long. Followers treat a leader without heartbeats as hung.
-            lease._keeping = lease.KeepAsync();
-            await JournalMove.RunAsync(database with { Term = lease.Term }, dataDirectory, cancellationToken).ConfigureAwait(false);
+            lease._heartbeatLoop = lease.RunHeartbeatLoopAsync();
+            await JournalMigration.RunAsync(database with { Term = lease.Term }, dataDirectory, cancellationToken).ConfigureAwait(false);
             PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkFile), Encoding.UTF8.GetBytes(database.Url.ToString()));
             return lease;
         }
@@ -106,7 +106,7 @@ public sealed class DatabaseLease : IAsyncDisposable
         await _stop.CancelAsync().ConfigureAwait(false);
         try
         {
-            await _keeping.ConfigureAwait(false);
+            await _heartbeatLoop.ConfigureAwait(false);
         }
         finally
         {
@@ -118,8 +118,8 @@ public sealed class DatabaseLease : IAsyncDisposable
     /// <summary>Opens this process's dedicated connection and subscribes it to lock release notifications.</summary>
     private async Task<NpgsqlConnection> ConnectAsync(CancellationToken cancellationToken)
     {
-        _connection = await PostgresConnection.OpenAsync(_text, cancellationToken).ConfigureAwait(false);
-        await PeerLock.ListenAsync(_connection, cancellationToken).ConfigureAwait(false);
+        _connection = await PostgresConnection.OpenAsync(_connectionString, cancellationToken).ConfigureAwait(false);
+        await LeaderLock.ListenAsync(_connection, cancellationToken).ConfigureAwait(false);
         return _connection;
     }
 
@@ -129,10 +129,10 @@ public sealed class DatabaseLease : IAsyncDisposable
         {
             try
             {
-                await ProcessTable.LeaveAsync(connection, _process).ConfigureAwait(false);
+                await HeartbeatTable.LeaveAsync(connection, _instanceId).ConfigureAwait(false);
                 if (Term > 0)
                 {
-                    await PeerLock.ReleaseAsync(connection).ConfigureAwait(false);
+                    await LeaderLock.ReleaseAsync(connection).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (e is NpgsqlException or InvalidOperationException)
@@ -144,69 +144,69 @@ public sealed class DatabaseLease : IAsyncDisposable
         }
     }
 
-    private async Task WaitAsync(string dataDirectory, Action<PeerMember?> standingBy, CancellationToken cancellationToken)
+    private async Task WaitForLeadershipAsync(string dataDirectory, Action<ProcessInfo?> onFollower, CancellationToken cancellationToken)
     {
-        var (started, isTold, awayAt) = (Environment.TickCount64, false, (long?)null);
-        var shownAt = started;
+        var (started, isFollower, lastOutageAt) = (Environment.TickCount64, false, (long?)null);
+        var lastHeartbeatAt = started;
         while (true)
         {
             try
             {
                 _connection ??= await ConnectAsync(cancellationToken).ConfigureAwait(false);
-                var isMine =
-                    (awayAt is null || IsPast(awayAt.Value, Precedence)) && await PeerLock.TryTakeAsync(_connection, cancellationToken).ConfigureAwait(false);
-                await PeerTable.RequireReadableAsync(_connection, _database, cancellationToken).ConfigureAwait(false);
-                if (isMine)
+                var hasLock =
+                    (lastOutageAt is null || HasElapsed(lastOutageAt.Value, LeaderReconnectGracePeriod)) && await LeaderLock.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false);
+                await PeerFencingTable.ValidateFormatsAsync(_connection, _database, cancellationToken).ConfigureAwait(false);
+                if (hasLock)
                 {
-                    await JournalMove.RequireHistoryAsync(_connection, _database.Url, dataDirectory, cancellationToken).ConfigureAwait(false);
+                    await JournalMigration.ThrowIfPendingElsewhereAsync(_connection, _database.Url, dataDirectory, cancellationToken).ConfigureAwait(false);
                     while (!await TryBeginTermAsync(_connection, cancellationToken).ConfigureAwait(false))
                     {
-                        await ProcessTable.EndWritersAsync(_connection, cancellationToken).ConfigureAwait(false);
+                        await HeartbeatTable.TerminateStaleWritersAsync(_connection, cancellationToken).ConfigureAwait(false);
                     }
 
-                    await ProcessTable.ShowAsync(_connection, _process, isActive: true, _database.Status, cancellationToken).ConfigureAwait(false);
+                    await HeartbeatTable.HeartbeatAsync(_connection, _instanceId, isLeader: true, _database.Status, cancellationToken).ConfigureAwait(false);
                     return;
                 }
 
-                await ProcessTable.ShowAsync(_connection, _process, isActive: false, _database.Status, cancellationToken).ConfigureAwait(false);
-                shownAt = Environment.TickCount64;
-                if (isTold)
+                await HeartbeatTable.HeartbeatAsync(_connection, _instanceId, isLeader: false, _database.Status, cancellationToken).ConfigureAwait(false);
+                lastHeartbeatAt = Environment.TickCount64;
+                if (isFollower)
                 {
-                    await ProcessTable.EndSilentAsync(_connection, LongestSilence, cancellationToken).ConfigureAwait(false);
+                    await HeartbeatTable.TerminateUnresponsiveLeaderAsync(_connection, LeaderHeartbeatTimeout, cancellationToken).ConfigureAwait(false);
                 }
 
-                if (!isTold && IsPast(started, Patience))
+                if (!isFollower && HasElapsed(started, InitialLockTimeout))
                 {
-                    var other = (await ProcessTable.ReadAsync(_connection, cancellationToken).ConfigureAwait(false)).FirstOrDefault(member => member.IsActive);
+                    var leader = (await HeartbeatTable.ListAsync(_connection, cancellationToken).ConfigureAwait(false)).FirstOrDefault(process => process.IsLeader);
                     if (_database.Cluster is null)
                     {
                         throw new DatabaseException(
-                            $"Another process is already running this peer on {_database.Url}{Place(other)}. "
+                            $"Another process is already running this peer on {_database.Url}{DescribeProcess(leader)}. "
                                 + $"Stop that process, or start both with --cluster NAME to enable failover."
                         );
                     }
 
-                    standingBy(other);
-                    isTold = true;
+                    onFollower(leader);
+                    isFollower = true;
                 }
 
                 // Returns immediately when the leader releases the lock.
-                if (await _connection.WaitAsync(Look, cancellationToken).ConfigureAwait(false) && _database.Status.IsWarmingUp)
+                if (await _connection.WaitAsync(HeartbeatInterval, cancellationToken).ConfigureAwait(false) && _database.Status.IsWarmingUp)
                 {
-                    await Task.Delay(Courtesy, cancellationToken).ConfigureAwait(false);
+                    await Task.Delay(WarmUpYieldDelay, cancellationToken).ConfigureAwait(false);
                 }
             }
-            catch (Exception e) when (isTold && PostgresConnection.IsOutage(e))
+            catch (Exception e) when (isFollower && PostgresConnection.IsOutage(e))
             {
-                awayAt = Environment.TickCount64;
-                if (IsPast(shownAt, ClusterLimits.Silence))
+                lastOutageAt = Environment.TickCount64;
+                if (HasElapsed(lastHeartbeatAt, ClusterLimits.HeartbeatTimeout))
                 {
                     // This process may be the only one that cannot reach the database. Leave the cluster so that its shards move to processes that can.
                     _database.Status.ActiveGateway = null;
                 }
 
                 await CloseAsync().ConfigureAwait(false);
-                await Task.Delay(Look, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(HeartbeatInterval, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -227,22 +227,22 @@ public sealed class DatabaseLease : IAsyncDisposable
             return false;
         }
 
-        Term = await PeerTable.BeginTermAsync(connection, _database, cancellationToken).ConfigureAwait(false);
-        SignedUntilMs = await ClockTable.TakeOverAsync(connection, _time, cancellationToken).ConfigureAwait(false);
-        await using var former = connection.Command("DELETE FROM hyperspace.processes WHERE is_active OR id = $1", _process);
-        await former.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        Term = await PeerFencingTable.BeginTermAsync(connection, _database, cancellationToken).ConfigureAwait(false);
+        SignedUntilMs = await HybridClockTable.BeginTermAsync(connection, _time, cancellationToken).ConfigureAwait(false);
+        await using var removePreviousLeader = connection.Command("DELETE FROM hyperspace.processes WHERE is_active OR id = $1", _instanceId);
+        await removePreviousLeader.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
         return true;
     }
 
     /// <summary>Sends heartbeats until the lease is disposed or lost, and reacquires the lock after a connection failure.</summary>
-    private async Task KeepAsync()
+    private async Task RunHeartbeatLoopAsync()
     {
         try
         {
-            while (await PauseAsync().ConfigureAwait(false))
+            while (await WaitForNextHeartbeatAsync().ConfigureAwait(false))
             {
-                if (!await LookAsync().ConfigureAwait(false))
+                if (!await RenewAsync().ConfigureAwait(false))
                 {
                     _lost.TrySetResult();
                     return;
@@ -258,20 +258,20 @@ public sealed class DatabaseLease : IAsyncDisposable
     }
 
     /// <summary>Sends a heartbeat, or reconnects if the connection was lost. Returns false if another process has become the leader.</summary>
-    private async Task<bool> LookAsync()
+    private async Task<bool> RenewAsync()
     {
         try
         {
             if (_connection is not { } connection)
             {
-                return await TakeAgainAsync(_stop.Token).ConfigureAwait(false);
+                return await ReacquireAsync(_stop.Token).ConfigureAwait(false);
             }
 
-            await ProcessTable.ShowAsync(connection, _process, isActive: true, _database.Status, _stop.Token).ConfigureAwait(false);
-            await ClockTable.ShowAsync(connection, _time, _stop.Token).ConfigureAwait(false);
+            await HeartbeatTable.HeartbeatAsync(connection, _instanceId, isLeader: true, _database.Status, _stop.Token).ConfigureAwait(false);
+            await HybridClockTable.HeartbeatAsync(connection, _time, _stop.Token).ConfigureAwait(false);
             if (_database.Status.Gateway is not null)
             {
-                await ProcessTable.EndStalledMembersAsync(connection, ClusterLimits.Silence, _stop.Token).ConfigureAwait(false);
+                await HeartbeatTable.TerminateStalledMembersAsync(connection, ClusterLimits.HeartbeatTimeout, _stop.Token).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or DbException or InvalidOperationException || PostgresConnection.IsOutage(e))
@@ -284,16 +284,16 @@ public sealed class DatabaseLease : IAsyncDisposable
     }
 
     /// <summary>Reconnects and tries to reacquire the lock. Returns false if another process has become the leader.</summary>
-    private async Task<bool> TakeAgainAsync(CancellationToken cancellationToken)
+    private async Task<bool> ReacquireAsync(CancellationToken cancellationToken)
     {
-        _connection = await PostgresConnection.OpenAsync(_text, cancellationToken).ConfigureAwait(false);
-        await using var look = _connection.Command("SELECT term FROM hyperspace.peer");
-        if ((long)(await look.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))! != Term)
+        _connection = await PostgresConnection.OpenAsync(_connectionString, cancellationToken).ConfigureAwait(false);
+        await using var readTerm = _connection.Command("SELECT term FROM hyperspace.peer");
+        if ((long)(await readTerm.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))! != Term)
         {
             return false;
         }
 
-        if (!await PeerLock.TryTakeAsync(_connection, cancellationToken).ConfigureAwait(false))
+        if (!await LeaderLock.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false))
         {
             // Either the session of the broken connection or a new leader holds the lock. The next attempt checks the term again.
             await CloseAsync().ConfigureAwait(false);
@@ -302,11 +302,11 @@ public sealed class DatabaseLease : IAsyncDisposable
         return true;
     }
 
-    private async Task<bool> PauseAsync()
+    private async Task<bool> WaitForNextHeartbeatAsync()
     {
         try
         {
-            await Task.Delay(Look, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(HeartbeatInterval, _stop.Token).ConfigureAwait(false);
             return true;
         }
         catch (OperationCanceledException)
@@ -324,8 +324,8 @@ public sealed class DatabaseLease : IAsyncDisposable
         }
     }
 
-    private static bool IsPast(long since, TimeSpan span) => Environment.TickCount64 - since >= span.TotalMilliseconds;
+    private static bool HasElapsed(long since, TimeSpan span) => Environment.TickCount64 - since >= span.TotalMilliseconds;
 
-    private static string Place(PeerMember? member) =>
-        member is null ? "" : string.Create(CultureInfo.InvariantCulture, $" (process {member.ProcessId} on {member.Host})");
+    private static string DescribeProcess(ProcessInfo? process) =>
+        process is null ? "" : string.Create(CultureInfo.InvariantCulture, $" (process {process.ProcessId} on {process.Host})");
 }

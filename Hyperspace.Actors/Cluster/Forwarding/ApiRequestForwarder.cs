@@ -11,21 +11,21 @@ namespace Hyperspace.Actors.Cluster.Forwarding;
 /// Listens on a follower's API port and forwards connections to the leader. Connections wait while there is no leader. When this process becomes the leader,
 /// the socket is handed to its own API server, so the port stays open throughout.
 /// </summary>
-public sealed class ApiForwarder : IAsyncDisposable
+public sealed class ApiRequestForwarder : IAsyncDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromSeconds(1);
     private readonly Socket _socket;
     private readonly ProcessStatus _status;
     private readonly TimeProvider _time;
     private readonly X509Certificate2 _certificate;
-    private readonly SemaphoreSlim _places = new(ForwardingLimits.Connections);
-    private readonly SemaphoreSlim _opening = new(ForwardingLimits.Opening);
+    private readonly SemaphoreSlim _connectionSlots = new(ForwardingLimits.MaxConnections);
+    private readonly SemaphoreSlim _connectSlots = new(ForwardingLimits.MaxConcurrentConnects);
     private readonly CancellationTokenSource _handingOver = new();
     private readonly CancellationTokenSource _closing = new();
     private readonly List<Task> _connections = [];
     private readonly Task _accepting;
-    private volatile IPEndPoint? _own;
+    private volatile IPEndPoint? _localApi;
     private bool _isHandedOver;
 
     /// <summary>Creates the forwarder and starts accepting connections.</summary>
@@ -33,7 +33,7 @@ public sealed class ApiForwarder : IAsyncDisposable
     /// <param name="status">The process status, which provides the leader's address.</param>
     /// <param name="dataDirectory">The data directory that contains the cluster certificate.</param>
     /// <param name="time">The time provider.</param>
-    public ApiForwarder(Socket socket, ProcessStatus status, string dataDirectory, TimeProvider time)
+    public ApiRequestForwarder(Socket socket, ProcessStatus status, string dataDirectory, TimeProvider time)
     {
         (_socket, _status, _time) = (socket, status, time);
         _certificate = ClusterCertificate.LoadOrCreate(dataDirectory, time);
@@ -50,12 +50,12 @@ public sealed class ApiForwarder : IAsyncDisposable
         await _handingOver.CancelAsync().ConfigureAwait(false);
         await _accepting.ConfigureAwait(false);
         _isHandedOver = true;
-        CarryTo((IPEndPoint)_socket.LocalEndPoint!);
+        ForwardToLocalApi((IPEndPoint)_socket.LocalEndPoint!);
         return _socket;
     }
 
     /// <summary>Forwards all further connections to this process's own API.</summary>
-    public void CarryTo(IPEndPoint api) => _own = api;
+    public void ForwardToLocalApi(IPEndPoint api) => _localApi = api;
 
     /// <summary>Stops accepting and closes all forwarded connections.</summary>
     public async ValueTask DisposeAsync()
@@ -78,7 +78,7 @@ public sealed class ApiForwarder : IAsyncDisposable
         {
             try
             {
-                await _places.WaitAsync(_handingOver.Token).ConfigureAwait(false);
+                await _connectionSlots.WaitAsync(_handingOver.Token).ConfigureAwait(false);
                 var caller = await _socket.AcceptAsync(_handingOver.Token).ConfigureAwait(false);
                 _connections.RemoveAll(connection => connection.IsCompleted);
                 _connections.Add(ServeAsync(caller));
@@ -86,8 +86,8 @@ public sealed class ApiForwarder : IAsyncDisposable
             catch (SocketException)
             {
                 // The client disconnected, or the system is temporarily out of sockets.
-                _places.Release();
-                await Task.Delay(Pause, _time, _handingOver.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                _connectionSlots.Release();
+                await Task.Delay(RetryDelay, _time, _handingOver.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (OperationCanceledException)
             {
@@ -102,19 +102,19 @@ public sealed class ApiForwarder : IAsyncDisposable
         {
             socket.NoDelay = true;
             await using var caller = new NetworkStream(socket, ownsSocket: true);
-            var (server, place) = await ReachAsync(socket).ConfigureAwait(false);
+            var (server, place) = await ConnectToLeaderAsync(socket).ConfigureAwait(false);
             if (server is null)
             {
-                await UnavailableAnswer.SendAsync(caller, place, _closing.Token).ConfigureAwait(false);
+                await LeaderUnavailableResponse.SendAsync(caller, place, _closing.Token).ConfigureAwait(false);
                 return;
             }
 
             await using var reached = server;
-            using var over = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
+            using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
 
             // A hung leader keeps its connections open even after another process has become the leader.
-            await using var moved = _time.CreateTimer(_ => EndIfMoved(place, over), null, Look, Look);
-            await ForwardedConnection.CarryAsync(caller, server, over.Token).ConfigureAwait(false);
+            await using var leaderPoll = _time.CreateTimer(_ => CancelIfLeaderChanged(place, cancellation), null, LeaderPollInterval, LeaderPollInterval);
+            await ForwardedConnection.RelayAsync(caller, server, cancellation.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {
@@ -122,15 +122,15 @@ public sealed class ApiForwarder : IAsyncDisposable
         }
         finally
         {
-            _places.Release();
+            _connectionSlots.Release();
         }
     }
 
-    private void EndIfMoved(string? place, CancellationTokenSource over)
+    private void CancelIfLeaderChanged(string? place, CancellationTokenSource cancellation)
     {
-        if (place is not null && (_own is not null || (_status.ActiveAddress is { } now && now != place)))
+        if (place is not null && (_localApi is not null || (_status.ActiveAddress is { } now && now != place)))
         {
-            over.Cancel();
+            cancellation.Cancel();
         }
     }
 
@@ -138,22 +138,22 @@ public sealed class ApiForwarder : IAsyncDisposable
     /// Connects to the leader's API, waiting for a leader if necessary. Returns the stream and the leader's address, which is null if this process is the
     /// leader. On failure, returns a null stream and the reason, which is null if there is no leader.
     /// </summary>
-    private async Task<(Stream? Server, string? Place)> ReachAsync(Socket caller)
+    private async Task<(Stream? Server, string? Place)> ConnectToLeaderAsync(Socket caller)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
-        await using var timer = _time.CreateTimer(_ => limit.Cancel(), null, ForwardingLimits.Wait, Timeout.InfiniteTimeSpan);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
+        await using var timer = _time.CreateTimer(_ => timeout.Cancel(), null, ForwardingLimits.LeaderWaitTimeout, Timeout.InfiniteTimeSpan);
         string? reason = null;
         while (true)
         {
             var address = _status.ActiveAddress;
             try
             {
-                if (_own is { } own)
+                if (_localApi is { } localApi)
                 {
-                    return (await ForwardedConnection.ConnectAsync(own, limit.Token).ConfigureAwait(false), null);
+                    return (await ForwardedConnection.ConnectAsync(localApi, timeout.Token).ConfigureAwait(false), null);
                 }
 
-                if (address is not null && await OpenAsync(limit.Token).ConfigureAwait(false) is (not null, _) reached)
+                if (address is not null && await OpenAsync(timeout.Token).ConfigureAwait(false) is (not null, _) reached)
                 {
                     return reached;
                 }
@@ -164,34 +164,34 @@ public sealed class ApiForwarder : IAsyncDisposable
             }
 
             _closing.Token.ThrowIfCancellationRequested();
-            if (limit.IsCancellationRequested || UnavailableAnswer.IsForProbe(caller))
+            if (timeout.IsCancellationRequested || LeaderUnavailableResponse.IsHealthProbe(caller))
             {
                 return (null, address is null ? null : reason);
             }
 
-            await Task.Delay(Pause, _time, limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(RetryDelay, _time, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     /// <summary>Waits for a free connection slot, then connects to the leader. Returns a null stream if no other process is the leader by then.</summary>
     private async Task<(Stream? Server, string? Place)> OpenAsync(CancellationToken cancellationToken)
     {
-        await _opening.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _connectSlots.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            if (_own is not null || _status.ActiveAddress is not { } address)
+            if (_localApi is not null || _status.ActiveAddress is not { } address)
             {
                 return default;
             }
 
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            limit.CancelAfter(ForwardingLimits.Connect);
-            await using var moved = _time.CreateTimer(_ => EndIfMoved(address, limit), null, Look, Look);
-            return (await ForwardedConnection.OpenAsync(address, _certificate, limit.Token).ConfigureAwait(false), address);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            timeout.CancelAfter(ForwardingLimits.ConnectTimeout);
+            await using var leaderPoll = _time.CreateTimer(_ => CancelIfLeaderChanged(address, timeout), null, LeaderPollInterval, LeaderPollInterval);
+            return (await ForwardedConnection.OpenAsync(address, _certificate, timeout.Token).ConfigureAwait(false), address);
         }
         finally
         {
-            _opening.Release();
+            _connectSlots.Release();
         }
     }
 }

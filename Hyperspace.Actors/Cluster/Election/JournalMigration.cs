@@ -10,10 +10,10 @@ using NpgsqlTypes;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>Atomically migrates a peer's journals from SQLite files to its PostgreSQL database.</summary>
-internal static class JournalMove
+internal static class JournalMigration
 {
     /// <summary>The suffix added to the name of a journal file after it has been migrated.</summary>
-    public const string Moved = ".moved";
+    public const string MigratedSuffix = ".moved";
 
     private static readonly (string Journal, string File)[] Files =
     [
@@ -24,7 +24,7 @@ internal static class JournalMove
     /// <summary>
     /// Records in the database whether a data directory has journal files awaiting migration, so that no other process starts the peer without them.
     /// </summary>
-    public static async Task AnnounceAsync(NpgsqlConnection connection, string dataDirectory, CancellationToken cancellationToken)
+    public static async Task RegisterPendingAsync(NpgsqlConnection connection, string dataDirectory, CancellationToken cancellationToken)
     {
         await using var command = connection.Command(
             JournalAccess.HasJournalFiles(dataDirectory)
@@ -38,7 +38,7 @@ internal static class JournalMove
 
     /// <summary>Verifies that this process may start the peer from the database's current contents.</summary>
     /// <exception cref="DatabaseException">The database is empty, and another process has journal files awaiting migration.</exception>
-    public static async Task RequireHistoryAsync(NpgsqlConnection connection, DatabaseUrl url, string dataDirectory, CancellationToken cancellationToken)
+    public static async Task ThrowIfPendingElsewhereAsync(NpgsqlConnection connection, DatabaseUrl url, string dataDirectory, CancellationToken cancellationToken)
     {
         await using var command = connection.Command(
             $"""
@@ -46,10 +46,10 @@ internal static class JournalMove
             WHERE NOT EXISTS (SELECT FROM {PostgresSchema.EventsOf(Journals.Default)}) AND NOT EXISTS (SELECT FROM {PostgresSchema.EventsOf(Journals.Payments)})
             """
         );
-        if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string place)
+        if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string location)
         {
             throw new DatabaseException(
-                $"The database {url} is empty, and this peer's data, including its funds, is still in {place}. "
+                $"The database {url} is empty, and this peer's data, including its funds, is still in {location}. "
                     + $"Start the peer there first to migrate the data. If those files are lost, recreate the database."
             );
         }
@@ -69,17 +69,17 @@ internal static class JournalMove
 
         // Copy the other files first, because other processes may start as soon as the journals are in the database.
         await new FileCopies(database, dataDirectory).SaveFirstAsync(cancellationToken).ConfigureAwait(false);
-        var (url, left) = (database.Url, Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
+        var (url, pending) = (database.Url, Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
         await using var connection = await PostgresConnection.OpenAsync(PostgresConnection.Text(url, isPooled: false), cancellationToken).ConfigureAwait(false);
         await using (var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false))
         {
             await using var hold = connection.Command("SELECT hyperspace.hold_term($1, false)", database.Term);
             await hold.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
-            foreach (var (journal, name) in left)
+            foreach (var (journal, name) in pending)
             {
                 using var file = SqliteJournals.Open(dataDirectory, journal);
                 file.Execute(SqliteJournals.SchemaOf(journal));
-                if (await IsThereAsync(connection, file, journal, cancellationToken).ConfigureAwait(false) is not { } isThere)
+                if (await IsMigratedAsync(connection, file, journal, cancellationToken).ConfigureAwait(false) is not { } isMigrated)
                 {
                     throw new DatabaseException(
                         $"{Path.Combine(dataDirectory, name)} and {url} contain different histories of this peer. "
@@ -87,7 +87,7 @@ internal static class JournalMove
                     );
                 }
 
-                if (!isThere)
+                if (!isMigrated)
                 {
                     await CopyAsync(connection, file, journal, cancellationToken).ConfigureAwait(false);
                     if (journal == Journals.Payments)
@@ -102,16 +102,16 @@ internal static class JournalMove
             await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        foreach (var (_, name) in left)
+        foreach (var (_, name) in pending)
         {
-            File.Move(Path.Combine(dataDirectory, name), Path.Combine(dataDirectory, name + Moved), overwrite: true);
+            File.Move(Path.Combine(dataDirectory, name), Path.Combine(dataDirectory, name + MigratedSuffix), overwrite: true);
         }
     }
 
     /// <summary>
     /// Returns whether the file's events are already in the database, as after an interrupted start. Returns null if the database contains different events.
     /// </summary>
-    private static async Task<bool?> IsThereAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
+    private static async Task<bool?> IsMigratedAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
     {
         using var last = file.Command("SELECT ordering, persistence_id, sequence_number FROM journal ORDER BY ordering DESC LIMIT 1");
         using var row = last.ExecuteReader();
@@ -120,7 +120,7 @@ internal static class JournalMove
             return true;
         }
 
-        await using var look = connection.Command(
+        await using var check = connection.Command(
             $"""
             SELECT EXISTS (SELECT FROM {PostgresSchema.EventsOf(journal)}),
             EXISTS (SELECT FROM {PostgresSchema.EventsOf(journal)} WHERE ordering = $1 AND persistence_id = $2 AND sequence_number = $3)
@@ -129,7 +129,7 @@ internal static class JournalMove
             row.GetString(1),
             row.GetInt64(2)
         );
-        await using var found = await look.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        await using var found = await check.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         await found.ReadAsync(cancellationToken).ConfigureAwait(false);
         return (found.GetBoolean(0), found.GetBoolean(1)) switch
         {

@@ -4,12 +4,12 @@ using Npgsql;
 namespace Hyperspace.Actors.Cluster.Election;
 
 /// <summary>The PostgreSQL advisory lock that the leader holds on a dedicated connection.</summary>
-internal static class PeerLock
+internal static class LeaderLock
 {
-    private const string Released = "hyperspace_released";
+    private const string ReleasedChannel = "hyperspace_released";
 
     /// <summary>Tries to acquire the lock. Returns false if another connection holds it.</summary>
-    public static async Task<bool> TryTakeAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    public static async Task<bool> TryAcquireAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var command = connection.Command($"SELECT pg_try_advisory_lock({PostgresSchema.PeerLock})");
         return (bool)(await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!;
@@ -18,7 +18,7 @@ internal static class PeerLock
     /// <summary>Releases the lock and notifies the listening followers.</summary>
     public static async Task ReleaseAsync(NpgsqlConnection connection)
     {
-        await using var command = connection.Command($"SELECT pg_advisory_unlock({PostgresSchema.PeerLock}); NOTIFY {Released}");
+        await using var command = connection.Command($"SELECT pg_advisory_unlock({PostgresSchema.PeerLock}); NOTIFY {ReleasedChannel}");
         await command.ExecuteNonQueryAsync().ConfigureAwait(false);
     }
 
@@ -28,7 +28,7 @@ internal static class PeerLock
     /// </summary>
     public static async Task ListenAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
-        await using var command = connection.Command($"LISTEN {Released}");
+        await using var command = connection.Command($"LISTEN {ReleasedChannel}");
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 }

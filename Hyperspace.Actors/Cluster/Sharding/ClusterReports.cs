@@ -11,33 +11,33 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 internal sealed record MoneyEarned(Amount Amount) : IInternalMessage;
 
 /// <summary>This peer refunded a payment that it had received.</summary>
-internal sealed record MoneyReturned(Amount Amount) : IInternalMessage;
+internal sealed record MoneyRefunded(Amount Amount) : IInternalMessage;
 
 /// <summary>A session spent an amount.</summary>
 internal sealed record MoneySpent(Amount Amount) : IInternalMessage;
 
 /// <summary>Routes events from entities to the peer's metrics and dashboard. Both run on the gateway, so that they cover the whole peer.</summary>
-internal static class Reports
+internal static class ClusterReports
 {
     /// <summary>
-    /// Reports a <see cref="MoneyEarned"/>, <see cref="MoneyReturned"/>, <see cref="MoneySpent"/> or <see cref="Contracts.Activity"/> event. A member's unsent
+    /// Reports a <see cref="MoneyEarned"/>, <see cref="MoneyRefunded"/>, <see cref="MoneySpent"/> or <see cref="Contracts.Activity"/> event. A member's unsent
     /// reports are lost if it is killed.
     /// </summary>
-    public static void Report(this ActorSystem system, object happened)
+    public static void Report(this ActorSystem system, object evt)
     {
-        if (PeerCluster.Of(system) is { IsGateway: false } cluster)
+        if (PeerCluster.For(system) is { IsGateway: false } cluster)
         {
-            cluster.Reporter.Tell(happened, ActorRefs.NoSender);
+            cluster.Reporter.Tell(evt, ActorRefs.NoSender);
             return;
         }
 
-        switch (happened)
+        switch (evt)
         {
             case MoneyEarned earned:
                 PeerTelemetry.Earned(earned.Amount);
                 break;
-            case MoneyReturned returned:
-                PeerTelemetry.Returned(returned.Amount);
+            case MoneyRefunded refunded:
+                PeerTelemetry.Returned(refunded.Amount);
                 break;
             case MoneySpent spent:
                 PeerTelemetry.Spent(spent.Amount);
@@ -47,7 +47,7 @@ internal static class Reports
                 system.EventStream.Publish(served);
                 break;
             default:
-                system.EventStream.Publish(happened);
+                system.EventStream.Publish(evt);
                 break;
         }
     }
@@ -56,8 +56,8 @@ internal static class Reports
 /// <summary>Sends a member's reports to the gateway in batches.</summary>
 internal sealed class ReporterActor : HandlerActor, IWithTimers
 {
-    private const int MostInOne = 1000;
-    private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(100);
+    private const int MaxBatchSize = 1000;
+    private static readonly TimeSpan FlushDelay = TimeSpan.FromMilliseconds(100);
     private readonly PeerCluster _cluster;
     private readonly List<object> _events = [];
 
@@ -70,14 +70,14 @@ internal sealed class ReporterActor : HandlerActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private void Add(object happened)
+    private void Add(object evt)
     {
-        _events.Add(happened);
+        _events.Add(evt);
         if (_events.Count == 1)
         {
-            Timers.StartSingleTimer(nameof(Flush), new Flush(), Delay);
+            Timers.StartSingleTimer(nameof(Flush), new Flush(), FlushDelay);
         }
-        else if (_events.Count == MostInOne)
+        else if (_events.Count == MaxBatchSize)
         {
             Send();
         }

@@ -6,25 +6,25 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
 /// <summary>The HTTP 503 response that a follower sends to API clients when no leader is available.</summary>
-internal static class UnavailableAnswer
+internal static class LeaderUnavailableResponse
 {
-    private const int RetrySeconds = 5;
-    private static readonly TimeSpan Linger = TimeSpan.FromSeconds(2);
+    private const int RetryAfterSeconds = 5;
+    private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Returns whether the client sent a health probe (<c>/readyz</c> or <c>/healthz</c>), as load balancers do. Probes get a response without waiting for a
     /// leader.
     /// </summary>
-    public static bool IsForProbe(Socket caller)
+    public static bool IsHealthProbe(Socket caller)
     {
         if (caller.Available == 0)
         {
             return false;
         }
 
-        Span<byte> begin = stackalloc byte[16];
-        begin = begin[..caller.Receive(begin, SocketFlags.Peek)];
-        var path = begin[(begin.IndexOf((byte)' ') + 1)..];
+        Span<byte> prefix = stackalloc byte[16];
+        prefix = prefix[..caller.Receive(prefix, SocketFlags.Peek)];
+        var path = prefix[(prefix.IndexOf((byte)' ') + 1)..];
         return path.StartsWith("/readyz"u8) || path.StartsWith("/healthz"u8);
     }
 
@@ -34,21 +34,21 @@ internal static class UnavailableAnswer
     /// <param name="cancellationToken">Aborts the response.</param>
     public static async Task SendAsync(NetworkStream caller, string? reason, CancellationToken cancellationToken)
     {
-        var sentence = reason is null
+        var problem = reason is null
             ? "This peer currently has no leader process. "
             : $"This peer's leader process is unreachable: {reason.TrimEnd('.')}. ";
         var body = new JsonObject
         {
             ["status"] = "standing by",
-            ["error"] = $"{sentence}Retry in {RetrySeconds} s, or run 'hyperspace cluster status' to list the processes.",
+            ["error"] = $"{problem}Retry in {RetryAfterSeconds} s, or run 'hyperspace cluster status' to list the processes.",
         }.ToJsonString();
         var head = string.Create(
             CultureInfo.InvariantCulture,
             $"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n"
-                + $"Retry-After: {RetrySeconds}\r\nConnection: close\r\n\r\n"
+                + $"Retry-After: {RetryAfterSeconds}\r\nConnection: close\r\n\r\n"
         );
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(Linger);
+        limit.CancelAfter(LingerTimeout);
         await caller.WriteAsync(Encoding.UTF8.GetBytes(head + body), limit.Token).ConfigureAwait(false);
         caller.Socket.Shutdown(SocketShutdown.Send);
 

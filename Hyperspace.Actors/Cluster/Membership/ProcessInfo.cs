@@ -8,19 +8,19 @@ namespace Hyperspace.Actors.Cluster.Membership;
 /// <summary>Information about a leader or follower process of a peer.</summary>
 /// <param name="Host">The name of the machine that the process runs on.</param>
 /// <param name="ProcessId">The operating system's id of the process.</param>
-/// <param name="IsActive">Whether the process is the leader.</param>
+/// <param name="IsLeader">Whether the process is the leader.</param>
 /// <param name="Since">The time at which the process started or became the leader.</param>
-/// <param name="Silence">The time since the process's last heartbeat. Heartbeats are sent twice a second.</param>
-public sealed record PeerMember(string Host, int ProcessId, bool IsActive, DateTimeOffset Since, TimeSpan Silence)
+/// <param name="HeartbeatAge">The time since the process's last heartbeat. Heartbeats are sent twice a second.</param>
+public sealed record ProcessInfo(string Host, int ProcessId, bool IsLeader, DateTimeOffset Since, TimeSpan HeartbeatAge)
 {
     /// <summary>The number of MCP tool calls that were running in the process at its last heartbeat.</summary>
-    public int Calls { get; init; }
+    public int InFlightCallCount { get; init; }
 
     /// <summary>Whether the process is a member of the leader's cluster and shares its work.</summary>
     public bool IsMember { get; init; }
 
     /// <inheritdoc cref="ProcessStatus.Served"/>
-    public long Served { get; init; }
+    public long ServedCallCount { get; init; }
 
     /// <summary>
     /// The address on which the process accepts connections from followers, including forwarded API requests. Null if it accepts none, as is the case for a
@@ -29,20 +29,20 @@ public sealed record PeerMember(string Host, int ProcessId, bool IsActive, DateT
     public string? Address { get; init; }
 
     /// <summary>Whether the last heartbeat is so old that the process has presumably crashed or hung.</summary>
-    public bool IsSilent => Silence > TimeSpan.FromSeconds(5);
+    public bool IsUnresponsive => HeartbeatAge > TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Lists the processes of the peer that uses a database, leader first. Returns an empty list if no peer has ever been started on the database.
     /// </summary>
     /// <exception cref="DatabaseException">The database cannot be used.</exception>
-    public static async Task<IReadOnlyList<PeerMember>> ReadAsync(DatabaseUrl url, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<ProcessInfo>> ListAsync(DatabaseUrl url, CancellationToken cancellationToken)
     {
         try
         {
             await using var connection = await PostgresConnection
                 .OpenAsync(PostgresConnection.Text(url, isPooled: false), cancellationToken)
                 .ConfigureAwait(false);
-            return await ProcessTable.ReadAsync(connection, cancellationToken).ConfigureAwait(false);
+            return await HeartbeatTable.ListAsync(connection, cancellationToken).ConfigureAwait(false);
         }
         catch (PostgresException e) when (e.SqlState is PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName)
         {

@@ -13,54 +13,54 @@ namespace Hyperspace.Actors.Cluster.Membership;
 /// gateway downs members that are unresponsive or disconnected, and a member that loses the gateway downs itself. As a result, a message between the two is
 /// lost only if the member is removed.
 /// </summary>
-internal sealed class MembersActor : HandlerActor, IWithTimers
+internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 {
     /// <summary>The actor's name under <c>/user</c> in every process.</summary>
     public const string Name = "members";
 
-    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
     // Regions learn of a removal at the same time as this actor. They must discard the member's shard locations before any request is retried.
-    private static readonly TimeSpan UntilRegionsKnow = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RemovalPropagationDelay = TimeSpan.FromMilliseconds(500);
     private readonly Akka.Cluster.Cluster _akka = Akka.Cluster.Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly PeerCluster _cluster;
 
     // Tracked here because Akka's member state is updated with a delay.
     private readonly HashSet<Address> _downed = [];
-    private bool _isEnding;
+    private bool _isShuttingDown;
 
-    public MembersActor(PeerCluster cluster)
+    public ClusterMembershipActor(PeerCluster cluster)
     {
         _cluster = cluster;
-        Receive<ClusterEvent.UnreachableMember>(silent => Lost(silent.Member.Address, "is not responding"));
-        Receive<DisassociatedEvent>(broken => OnBroken(broken.RemoteAddress));
+        Receive<ClusterEvent.UnreachableMember>(unreachable => OnProcessLost(unreachable.Member.Address, "is not responding"));
+        Receive<DisassociatedEvent>(broken => OnDisconnected(broken.RemoteAddress));
         Receive<ClusterEvent.MemberUp>(up => OnUp(up.Member.Address));
         Receive<ClusterEvent.MemberRemoved>(OnRemoved);
 
         // The member's regions have stopped by now, so a last message sent to them may have been lost.
-        Receive<ClusterEvent.MemberLeft>(_ => _cluster.Removed());
-        Receive<RemovalKnown>(_ => _cluster.Removed());
-        Receive<End>(_ =>
+        Receive<ClusterEvent.MemberLeft>(_ => _cluster.NotifyMemberRemoved());
+        Receive<RemovalPropagated>(_ => _cluster.NotifyMemberRemoved());
+        Receive<Shutdown>(_ =>
         {
-            _isEnding = true;
-            EndAsync(Context.System, _cluster.IsGateway ? [.. Others] : []).PipeTo(Sender, success: () => new Ended(), failure: _ => new Ended());
+            _isShuttingDown = true;
+            ShutdownAsync(Context.System, _cluster.IsGateway ? [.. OtherMembers] : []).PipeTo(Sender, success: () => new ShutdownCompleted(), failure: _ => new ShutdownCompleted());
         });
         Receive<ClusterEvent.IClusterDomainEvent>(_ => { });
     }
 
     /// <summary>
     /// Shuts down the cluster at the end of the gateway's term. Entities flush their pending events, and the process leaves the cluster. The reply is
-    /// <see cref="Ended"/>.
+    /// <see cref="ShutdownCompleted"/>.
     /// </summary>
-    public sealed record End : IInternalMessage;
+    public sealed record Shutdown : IInternalMessage;
 
-    /// <summary>The reply to <see cref="End"/>, sent after the entities have stopped.</summary>
-    public sealed record Ended : IInternalMessage;
+    /// <summary>The reply to <see cref="Shutdown"/>, sent after the entities have stopped.</summary>
+    public sealed record ShutdownCompleted : IInternalMessage;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private IEnumerable<Address> Others =>
+    private IEnumerable<Address> OtherMembers =>
         _akka.State.Members.Where(member => member.Address != _akka.SelfAddress && member.Status != MemberStatus.Down).Select(member => member.Address);
 
     protected override void PreStart()
@@ -69,33 +69,33 @@ internal sealed class MembersActor : HandlerActor, IWithTimers
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
     }
 
-    private void OnBroken(Address process)
+    private void OnDisconnected(Address process)
     {
-        Lost(process, "disconnected");
+        OnProcessLost(process, "disconnected");
         if (_cluster.IsGateway && _akka.State.Members.Any(member => member.Address == process))
         {
             ConnectionFailureDetector.ReportBroken(_akka, process);
         }
     }
 
-    private void Lost(Address process, string why)
+    private void OnProcessLost(Address process, string reason)
     {
-        if (_isEnding)
+        if (_isShuttingDown)
         {
             return;
         }
 
         if (process == _cluster.GatewayAddress)
         {
-            _isEnding = true;
-            _log.Warning("The leader process {0}; this process is leaving the cluster", why);
+            _isShuttingDown = true;
+            _log.Warning("The leader process {0}; this process is leaving the cluster", reason);
             _akka.Down(_akka.SelfAddress);
         }
-        else if (_cluster.IsGateway && Others.Contains(process) && _downed.Add(process))
+        else if (_cluster.IsGateway && OtherMembers.Contains(process) && _downed.Add(process))
         {
             if (_akka.State.Members.Any(member => member.Address == process && member.Status == MemberStatus.Up))
             {
-                _log.Warning("Cluster member {0} {1}; its shards are moving to the remaining processes", process.HostPort(), why);
+                _log.Warning("Cluster member {0} {1}; its shards are moving to the remaining processes", process.HostPort(), reason);
             }
 
             _akka.Down(process);
@@ -118,27 +118,27 @@ internal sealed class MembersActor : HandlerActor, IWithTimers
 
     private void OnRemoved(ClusterEvent.MemberRemoved removed)
     {
-        if (_cluster.IsGateway && !_isEnding && removed.Member.Address != _akka.SelfAddress)
+        if (_cluster.IsGateway && !_isShuttingDown && removed.Member.Address != _akka.SelfAddress)
         {
             _log.Info("Cluster member {0} was removed", removed.Member.Address.HostPort());
         }
 
         _downed.Remove(removed.Member.Address);
-        _cluster.Inbound.CancelOf(removed.Member.Address);
-        Timers.StartSingleTimer(removed.Member.UniqueAddress, new RemovalKnown(), UntilRegionsKnow);
+        _cluster.Inbound.CancelCallsFrom(removed.Member.Address);
+        Timers.StartSingleTimer(removed.Member.UniqueAddress, new RemovalPropagated(), RemovalPropagationDelay);
     }
 
     /// <summary>
     /// Stops the entities in all processes and leaves the cluster. A process that does not respond in time loses its unwritten events, as if it were killed.
     /// </summary>
-    private async Task EndAsync(ActorSystem system, IReadOnlyList<Address> members)
+    private async Task ShutdownAsync(ActorSystem system, IReadOnlyList<Address> members)
     {
-        Task[] others = [.. members.Select(member => system.ActorSelection(new RootActorPath(member) / "user" / Name).Ask(new End(), EndTimeout))];
-        Task[] own = [.. _cluster.DeferringEntities.Keys.Select(entity => entity.GracefulStop(EndTimeout, StopEntity.Instance))];
-        await Task.WhenAll(own).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task[] others = [.. members.Select(member => system.ActorSelection(new RootActorPath(member) / "user" / Name).Ask(new Shutdown(), ShutdownTimeout))];
+        Task[] local = [.. _cluster.EntitiesWithPendingEvents.Keys.Select(entity => entity.GracefulStop(ShutdownTimeout, StopEntity.Instance))];
+        await Task.WhenAll(local).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _akka.Down(_akka.SelfAddress);
         await Task.WhenAll(others).ConfigureAwait(false);
     }
 
-    private sealed record RemovalKnown;
+    private sealed record RemovalPropagated;
 }

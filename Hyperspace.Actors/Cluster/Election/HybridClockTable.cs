@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Cluster.Election;
 /// Keeps the hybrid clock monotonic across failovers. Other peers keep the record with the latest timestamp, so they would ignore new prices and notes from a
 /// new leader whose clock is behind. The database clock serves as the common reference and does not have to be accurate.
 /// </summary>
-internal static class ClockTable
+internal static class HybridClockTable
 {
     private const string Now = "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
 
@@ -16,12 +16,12 @@ internal static class ClockTable
     private const long ToleranceMs = 100;
 
     // While a hybrid clock is ahead of its wall clock, the sequence number advances by one for each capability record. This margin covers those records.
-    private const long TermMs = 1000;
+    private const long TermMarginMs = 1000;
 
     /// <summary>
     /// Records this process's clock as the leader's clock. Returns the latest timestamp, in Unix milliseconds, that earlier terms may have signed.
     /// </summary>
-    public static async Task<ulong> TakeOverAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<ulong> BeginTermAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
 
@@ -29,7 +29,7 @@ internal static class ClockTable
         // the next leader.
         await using var read = connection.Command(
             $"SELECT coalesce(max(ms), 0) FROM hyperspace.clock, unnest(ARRAY[signed_ms + $1, {Now} + ahead_ms]) AS ms WHERE ms <= $2",
-            TermMs,
+            TermMarginMs,
             (now + SignedEnvelope.MaxClockSkew).ToUnixTimeMilliseconds()
         );
         var until = (long)(await read.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!;
@@ -42,7 +42,7 @@ internal static class ClockTable
     /// Updates the stored clock offset if the leader's clock has drifted or been adjusted. Also records the time that the clock had reached, because that time
     /// may have been signed.
     /// </summary>
-    public static async Task ShowAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task HeartbeatAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {
         await using var write = connection.Command(
             $"UPDATE hyperspace.clock SET signed_ms = greatest(signed_ms, {Now} + ahead_ms), ahead_ms = $1 - {Now} WHERE abs($1 - {Now} - ahead_ms) > $2",

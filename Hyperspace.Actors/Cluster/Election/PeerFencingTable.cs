@@ -9,13 +9,13 @@ namespace Hyperspace.Actors.Cluster.Election;
 /// Accesses the <c>hyperspace.peer</c> table, which records the peer that owns the database, the formats written to it, and the current term. The term is the
 /// fencing token that blocks writes from previous leaders.
 /// </summary>
-internal static class PeerTable
+internal static class PeerFencingTable
 {
     /// <summary>
     /// Registers this peer as the owner of the database if it has no owner yet. Uses the keys in the data directory, creating them if necessary.
     /// </summary>
     /// <exception cref="DatabaseException">The database belongs to another peer or another cluster.</exception>
-    public static async Task EnrolAsync(
+    public static async Task RegisterPeerAsync(
         NpgsqlConnection connection,
         DatabaseOptions database,
         string dataDirectory,
@@ -24,28 +24,28 @@ internal static class PeerTable
     )
     {
         var url = database.Url;
-        if (!IdentityStore.IsIn(dataDirectory) && await OwnerAsync(connection, cancellationToken).ConfigureAwait(false) is { PeerId: var there })
+        if (!IdentityStore.IsIn(dataDirectory) && await GetOwnerAsync(connection, cancellationToken).ConfigureAwait(false) is { PeerId: var existingPeerId })
         {
             throw new DatabaseException(
-                $"{url} belongs to peer {there}, but its keys are not in {dataDirectory}. "
+                $"{url} belongs to peer {existingPeerId}, but its keys are not in {dataDirectory}. "
                     + $"Run 'hyperspace cluster export FILE' on a machine that runs the peer, then 'hyperspace cluster import FILE' on this machine."
             );
         }
 
         var self = IdentityStore.LoadOrCreate(dataDirectory, time).PeerId.ToString();
-        await using var enrol = connection.Command(
+        await using var register = connection.Command(
             "INSERT INTO hyperspace.peer (peer_id, cluster) VALUES ($1, nullif($2, '')) ON CONFLICT (is_peer) DO NOTHING",
             self,
             database.Cluster ?? ""
         );
-        await enrol.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        await register.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
         await using var join = connection.Command(
             "UPDATE hyperspace.peer SET cluster = nullif($2, '') WHERE peer_id = $1 AND cluster IS NULL",
             self,
             database.Cluster ?? ""
         );
         await join.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
-        var (owner, cluster) = (await OwnerAsync(connection, cancellationToken).ConfigureAwait(false))!.Value;
+        var (owner, cluster) = (await GetOwnerAsync(connection, cancellationToken).ConfigureAwait(false))!.Value;
         if (owner != self)
         {
             throw new DatabaseException(
@@ -63,7 +63,7 @@ internal static class PeerTable
 
     /// <summary>Verifies that this build can read every format that earlier leaders may have written.</summary>
     /// <exception cref="DatabaseException">The database may contain a format that this build cannot read.</exception>
-    public static async Task RequireReadableAsync(NpgsqlConnection connection, DatabaseOptions database, CancellationToken cancellationToken)
+    public static async Task ValidateFormatsAsync(NpgsqlConnection connection, DatabaseOptions database, CancellationToken cancellationToken)
     {
         if (database.Formats.Count == 0)
         {
@@ -93,7 +93,7 @@ internal static class PeerTable
         return (long)(await begin.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!;
     }
 
-    private static async Task<(string PeerId, string? Cluster)?> OwnerAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    private static async Task<(string PeerId, string? Cluster)?> GetOwnerAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var command = connection.Command("SELECT peer_id, cluster FROM hyperspace.peer");
         await using var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
