@@ -45,7 +45,7 @@ internal static class BoundedReader
     public static string? Decode(byte[] body, string? charset)
     {
         var encoding =
-            charset is not null ? EncodingOf(charset)
+            charset is not null ? FindEncoding(charset)
             : Utf8.IsValid(body) ? Encoding.UTF8
             : CodePagesEncodingProvider.Instance.GetEncoding(1252);
         if (encoding is null)
@@ -58,7 +58,7 @@ internal static class BoundedReader
     }
 
     /// <summary>Returns the encoding for a charset name, or null if the name is unknown.</summary>
-    public static Encoding? EncodingOf(string charset)
+    public static Encoding? FindEncoding(string charset)
     {
         var name = charset.Trim('"', '\'', ' ');
         try

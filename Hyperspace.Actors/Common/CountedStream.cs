@@ -26,15 +26,15 @@ internal abstract class CountedStream(Stream inner) : ReadOnlyStream(inner)
 
 /// <summary>An HTTP message handler that wraps the body of every response in another stream.</summary>
 /// <param name="inner">The handler that sends the requests.</param>
-/// <param name="around">Creates the wrapper stream from the original body stream and the response.</param>
-internal class WrappedResponses(HttpMessageHandler inner, Func<Stream, HttpResponseMessage, ReadOnlyStream> around) : DelegatingHandler(inner)
+/// <param name="wrap">Creates the wrapper stream from the original body stream and the response.</param>
+internal class ResponseWrappingHandler(HttpMessageHandler inner, Func<Stream, HttpResponseMessage, ReadOnlyStream> wrap) : DelegatingHandler(inner)
 {
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
         var original = response.Content;
         var body = await original.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-        var counted = new StreamContent(around(body, response));
+        var counted = new StreamContent(wrap(body, response));
         foreach (var (name, values) in original.Headers.Where(h => !h.Key.Equals("Content-Length", StringComparison.OrdinalIgnoreCase)))
         {
             counted.Headers.TryAddWithoutValidation(name, values);

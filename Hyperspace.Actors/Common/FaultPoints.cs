@@ -10,17 +10,17 @@ namespace Hyperspace.Actors.Common;
 internal static class FaultPoints
 {
     /// <summary>The name of the environment variable that enables fault injection.</summary>
-    public const string Variable = "HYPERSPACE_FAULT";
+    public const string EnvironmentVariable = "HYPERSPACE_FAULT";
 
-    private static readonly string? Order = Environment.GetEnvironmentVariable(Variable);
+    private static readonly string? TriggerFile = Environment.GetEnvironmentVariable(EnvironmentVariable);
 
     /// <summary>Whether fault points are enabled.</summary>
-    public static bool IsArmed => Order is not null;
+    public static bool IsArmed => TriggerFile is not null;
 
     /// <summary>Kills the process if the trigger file names this point.</summary>
     public static void Hit(string point)
     {
-        if (Order is not null && File.Exists(Order) && File.ReadAllText(Order) == point)
+        if (TriggerFile is not null && File.Exists(TriggerFile) && File.ReadAllText(TriggerFile) == point)
         {
             Process.GetCurrentProcess().Kill();
             Thread.Sleep(Timeout.Infinite);

@@ -9,7 +9,7 @@ internal static class Fnv1a
     private const uint Prime = 16777619;
 
     /// <summary>Computes the hash of a string's UTF-8 bytes.</summary>
-    public static uint Of(string text)
+    public static uint Hash(string text)
     {
         var hash = Basis;
         foreach (var b in Encoding.UTF8.GetBytes(text))

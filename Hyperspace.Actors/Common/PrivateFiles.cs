@@ -6,7 +6,7 @@ public static class PrivateFiles
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Creates a directory that only its owner can access, if it does not exist.</summary>
-    public static void MakeDirectory(string path)
+    public static void CreateDirectory(string path)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -28,11 +28,11 @@ public static class PrivateFiles
             Open(path, FileMode.OpenOrCreate).Dispose();
         }
 
-        Close(path);
+        RestrictToOwner(path);
     }
 
     /// <summary>Restricts a file's permissions to its owner, if the file exists.</summary>
-    public static void Close(string path)
+    public static void RestrictToOwner(string path)
     {
         if (!OperatingSystem.IsWindows() && File.Exists(path))
         {
@@ -43,14 +43,14 @@ public static class PrivateFiles
     /// <summary>Writes a file atomically, so that readers see either the old or the new content.</summary>
     public static void Write(string path, ReadOnlySpan<byte> bytes)
     {
-        var written = path + ".new";
-        using (var file = Open(written, FileMode.Create))
+        var temporaryPath = path + ".new";
+        using (var file = Open(temporaryPath, FileMode.Create))
         {
             file.Write(bytes);
         }
 
-        Close(written);
-        File.Move(written, path, overwrite: true);
+        RestrictToOwner(temporaryPath);
+        File.Move(temporaryPath, path, overwrite: true);
     }
 
     private static FileStream Open(string path, FileMode mode)

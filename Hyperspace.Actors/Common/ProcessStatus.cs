@@ -12,14 +12,14 @@ public sealed class ProcessStatus
     private long _served;
     private volatile bool _isMember;
     private volatile GatewayEntry? _gateway;
-    private volatile GatewayEntry? _activeGateway;
+    private volatile GatewayEntry? _leaderGateway;
     private volatile bool _isWarmingUp;
     private volatile string? _address;
-    private volatile string? _activeAddress;
+    private volatile string? _leaderAddress;
     private volatile IPEndPoint? _api;
 
     /// <summary>The number of MCP tool calls currently running in this process.</summary>
-    public int Calls => Volatile.Read(ref _calls);
+    public int InFlightCallCount => Volatile.Read(ref _calls);
 
     /// <summary>The address (HOST:PORT) on which this process accepts connections from followers, or null if it accepts none.</summary>
     public string? Address
@@ -29,14 +29,14 @@ public sealed class ProcessStatus
     }
 
     /// <summary>The address on which the leader accepts connections from followers, as of the last heartbeat, or null if there is none.</summary>
-    public string? ActiveAddress
+    public string? LeaderAddress
     {
-        get => _activeAddress;
-        set => _activeAddress = value;
+        get => _leaderAddress;
+        set => _leaderAddress = value;
     }
 
     /// <summary>The number of calls from other peers that this process has served in a cluster since it started.</summary>
-    public long Served => Interlocked.Read(ref _served);
+    public long ServedCallCount => Interlocked.Read(ref _served);
 
     /// <summary>The information needed to join the cluster that this process founded, or null if it has not founded one.</summary>
     public GatewayEntry? Gateway
@@ -46,10 +46,10 @@ public sealed class ProcessStatus
     }
 
     /// <summary>The information needed to join the leader's cluster, as of the last heartbeat, or null if there is no cluster.</summary>
-    public GatewayEntry? ActiveGateway
+    public GatewayEntry? LeaderGateway
     {
-        get => _activeGateway;
-        set => _activeGateway = value;
+        get => _leaderGateway;
+        set => _leaderGateway = value;
     }
 
     /// <summary>Whether this process is a member of the leader's cluster.</summary>
@@ -75,16 +75,16 @@ public sealed class ProcessStatus
         set => _api = value;
     }
 
-    /// <summary>Adds a positive or negative change to <see cref="Calls"/>.</summary>
-    internal void Count(int change) => Interlocked.Add(ref _calls, change);
+    /// <summary>Adds a positive or negative change to <see cref="InFlightCallCount"/>.</summary>
+    internal void AddInFlightCalls(int change) => Interlocked.Add(ref _calls, change);
 
-    /// <summary>Increments <see cref="Served"/>.</summary>
-    internal void CountServed() => Interlocked.Increment(ref _served);
+    /// <summary>Increments <see cref="ServedCallCount"/>.</summary>
+    internal void IncrementServedCalls() => Interlocked.Increment(ref _served);
 }
 
 /// <summary>The information that a follower needs to join the leader's cluster.</summary>
 /// <param name="Address">The leader's Akka address.</param>
 /// <param name="Term">The leader's term, which members also use for their writes.</param>
-/// <param name="Build">A digest of the leader's build. Members must have the same digest.</param>
-/// <param name="Settings">A digest of the leader's payment settings. Members must have the same digest.</param>
-public sealed record GatewayEntry(string Address, long Term, string Build, string Settings);
+/// <param name="BuildDigest">A digest of the leader's build. Members must have the same digest.</param>
+/// <param name="SettingsDigest">A digest of the leader's payment settings. Members must have the same digest.</param>
+public sealed record GatewayEntry(string Address, long Term, string BuildDigest, string SettingsDigest);

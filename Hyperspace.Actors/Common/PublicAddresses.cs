@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Common;
 /// </summary>
 public static class PublicAddresses
 {
-    private static readonly IPNetwork[] Special =
+    private static readonly IPNetwork[] SpecialPurposeNetworks =
     [
         .. new[]
         {
@@ -47,7 +47,7 @@ public static class PublicAddresses
     public static bool IsPublic(IPAddress address)
     {
         var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-        return !Array.Exists(Special, network => network.BaseAddress.AddressFamily == plain.AddressFamily && network.Contains(plain));
+        return !Array.Exists(SpecialPurposeNetworks, network => network.BaseAddress.AddressFamily == plain.AddressFamily && network.Contains(plain));
     }
 
     /// <summary>

@@ -8,10 +8,10 @@ namespace Hyperspace.Actors.Common;
 /// </summary>
 internal static class SurrogatePairs
 {
-    private const int Escape = 6;
+    private const int EscapeLength = 6;
 
     /// <summary>Replaces each escaped unpaired surrogate with U+FFFD in place, as decoders of other encodings do.</summary>
-    public static void Mend(Span<byte> json)
+    public static void ReplaceUnpaired(Span<byte> json)
     {
         for (var at = 0; at < json.Length; )
         {
@@ -22,13 +22,13 @@ internal static class SurrogatePairs
             }
 
             at += next;
-            if (UnitAt(json[at..]) is not { } unit)
+            if (ParseEscape(json[at..]) is not { } unit)
             {
                 at += 2;
             }
-            else if (char.IsHighSurrogate(unit) && at + Escape < json.Length && UnitAt(json[(at + Escape)..]) is { } low && char.IsLowSurrogate(low))
+            else if (char.IsHighSurrogate(unit) && at + EscapeLength < json.Length && ParseEscape(json[(at + EscapeLength)..]) is { } low && char.IsLowSurrogate(low))
             {
-                at += 2 * Escape;
+                at += 2 * EscapeLength;
             }
             else
             {
@@ -37,13 +37,13 @@ internal static class SurrogatePairs
                     "\\ufffd"u8.CopyTo(json[at..]);
                 }
 
-                at += Escape;
+                at += EscapeLength;
             }
         }
     }
 
-    private static char? UnitAt(ReadOnlySpan<byte> json) =>
-        json.Length >= Escape && json[0] == '\\' && json[1] == 'u' && Utf8Parser.TryParse(json[2..Escape], out ushort unit, out var read, 'x') && read == 4
+    private static char? ParseEscape(ReadOnlySpan<byte> json) =>
+        json.Length >= EscapeLength && json[0] == '\\' && json[1] == 'u' && Utf8Parser.TryParse(json[2..EscapeLength], out ushort unit, out var read, 'x') && read == 4
             ? (char)unit
             : null;
 }

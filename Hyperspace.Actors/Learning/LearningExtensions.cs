@@ -50,7 +50,7 @@ public static class LearningExtensions
                         trust is null ? null : author => trust.WeightOf(author) > 0,
                         ExperienceFile.Shared.WriterFor(options, Logging.GetLogger(system, typeof(ExperienceStore)))
                     );
-                    system.CloseAtEnd(() => store.DisposeAsync().AsTask().GetAwaiter().GetResult());
+                    system.CloseAfterTermination(() => store.DisposeAsync().AsTask().GetAwaiter().GetResult());
                     var rpc = resolver.GetService<IRpc>();
                     var network = resolver.GetService<ISwitch>();
                     var time = resolver.GetService<TimeProvider>();
@@ -60,7 +60,7 @@ public static class LearningExtensions
                         identity,
                         resolver.GetService<HybridClock>(),
                         time,
-                        new SyncClient(rpc, network, RpcMethods.TrajectoriesSync, BackgroundWork.Of(system, typeof(TaskTypeActor), time), "runs"),
+                        new SyncClient(rpc, network, RpcMethods.TrajectoriesSync, BackgroundWork.For(system, typeof(TaskTypeActor), time), "runs"),
                         store,
                         bodies,
                         options.Learning.SyncInterval,
@@ -110,7 +110,7 @@ public static class LearningExtensions
         }
 
         var reflector = new ChatReflector(ModelClients.Chat(endpoint), time);
-        system.CloseAtEnd(reflector.Dispose);
+        system.CloseAfterTermination(reflector.Dispose);
         return reflector;
     }
 

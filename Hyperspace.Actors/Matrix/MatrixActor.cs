@@ -79,7 +79,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             if (model.Missing.Length == 0)
             {
                 _embeddings = new CapabilityEmbeddings(store, _state.Index, model.NameOfVectors);
-                var begin = BackgroundWork.Of(Context.System, typeof(MatrixActor), services.Time);
+                var begin = BackgroundWork.For(Context.System, typeof(MatrixActor), services.Time);
                 _embedder = Context.ActorOf(ActorProps.Of(() => new EmbedderActor(self, model, begin)), "embedder");
             }
             else

@@ -56,7 +56,7 @@ public static class MemoryExtensions
                         rpc,
                         network,
                         RpcMethods.MemorySync,
-                        BackgroundWork.Of(system, typeof(MemoryActor), resolver.GetService<TimeProvider>()),
+                        BackgroundWork.For(system, typeof(MemoryActor), resolver.GetService<TimeProvider>()),
                         "notes"
                     ),
                     registry.Get<ActorKeys.Gossip>(),
@@ -65,7 +65,7 @@ public static class MemoryExtensions
                     resolver.GetService<ITrust>(),
                     Random.Shared
                 );
-                system.CloseAtEnd(() =>
+                system.CloseAfterTermination(() =>
                 {
                     store.DisposeAsync().AsTask().GetAwaiter().GetResult();
                     stemmer.Dispose();

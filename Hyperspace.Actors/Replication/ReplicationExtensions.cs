@@ -41,7 +41,7 @@ internal static class ReplicationExtensions
                         rpc,
                         network,
                         RpcMethods.RecordsSync,
-                        BackgroundWork.Of(system, typeof(AntiEntropyActor), resolver.GetService<TimeProvider>()),
+                        BackgroundWork.For(system, typeof(AntiEntropyActor), resolver.GetService<TimeProvider>()),
                         "ratings and settlements"
                     ),
                     registry.Get<ActorKeys.Gossip>(),

@@ -18,6 +18,6 @@ internal sealed class ObservedNumber
     public void Add(ActorSystem peer, Func<long> look)
     {
         _looks[peer] = look;
-        peer.CloseAtEnd(() => _looks.TryRemove(peer, out _));
+        peer.CloseAfterTermination(() => _looks.TryRemove(peer, out _));
     }
 }

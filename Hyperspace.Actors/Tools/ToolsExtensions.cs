@@ -112,9 +112,9 @@ public static class ToolsExtensions
         var agents = new AgentHttp();
 
         // Dispose only after all calls have finished.
-        system.CloseAtEnd(agents.Dispose);
+        system.CloseAfterTermination(agents.Dispose);
         var log = Logging.GetLogger(system, typeof(ToolsActor));
-        var begin = BackgroundWork.Of(system, typeof(ToolsActor), peer.Time);
+        var begin = BackgroundWork.For(system, typeof(ToolsActor), peer.Time);
         var servers = new McpServers(peer.Time, sentence => log.Warning("{0}", sentence), begin);
         var status = peer.Options.Database?.Status ?? new ProcessStatus();
         var processes = new StandbyProcesses(status);
@@ -143,7 +143,7 @@ public static class ToolsExtensions
         var gossip = registry.Get<ActorKeys.Gossip>();
         var pricesLog = Logging.GetLogger(system, typeof(ShownPrices));
         var prices = ShownPrices.Open(peer.Options.DataDirectory, pricesLog, share: ShownPrices.Shared.WriterFor(peer.Options, pricesLog));
-        system.CloseAtEnd(prices.Dispose);
+        system.CloseAfterTermination(prices.Dispose);
         var outcomes = new OutcomeCache(PaidOutcomes.Of(system));
         var news = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
         var services = new InvocationServices(peer, catalog, store, fetcher, prices, outcomes, news, registry, cluster);

@@ -40,7 +40,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     /// <param name="hasTermEnded">Whether the gateway is known to be no longer the leader.</param>
     public async Task StopAsync(bool hasTermEnded)
     {
-        _status.ActiveGateway = hasTermEnded ? null : _status.ActiveGateway;
+        _status.LeaderGateway = hasTermEnded ? null : _status.LeaderGateway;
         await _stop.CancelAsync();
         await _running;
     }
@@ -106,7 +106,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         var (pause, former, said) = (FirstPause, (GatewayEntry?)null, (string?)null);
         while (await PauseAsync(Look))
         {
-            if (_status is not { IsWarmingUp: false, ActiveGateway: { } gateway })
+            if (_status is not { IsWarmingUp: false, LeaderGateway: { } gateway })
             {
                 continue;
             }
@@ -119,7 +119,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
             var started = TimeProvider.System.GetTimestamp();
             var problem = Objection(gateway) ?? await TryServeAsync(gateway);
-            if (problem is not null && problem != said && _status.ActiveGateway == gateway)
+            if (problem is not null && problem != said && _status.LeaderGateway == gateway)
             {
                 tell($"This follower remains available for failover but does not share the leader's work. {problem}");
             }
@@ -139,12 +139,12 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
         return IsWanted();
 
-        bool IsWanted() => !_stop.IsCancellationRequested && (gateway is null || _status.ActiveGateway == gateway);
+        bool IsWanted() => !_stop.IsCancellationRequested && (gateway is null || _status.LeaderGateway == gateway);
     }
 
     private string? Objection(GatewayEntry gateway) =>
-        gateway.Build != ClusterMemberExtensions.BuildDigest ? "This process runs a different build than the leader and will join when both run the same build."
-        : gateway.Settings != ClusterMemberExtensions.GetSettingsDigest(options)
+        gateway.BuildDigest != ClusterMemberExtensions.BuildDigest ? "This process runs a different build than the leader and will join when both run the same build."
+        : gateway.SettingsDigest != ClusterMemberExtensions.GetSettingsDigest(options)
             ? "The --chains, --max-credit, --profile or failed-call policy of this process differs from the leader's. "
                 + "Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
@@ -189,7 +189,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
 
         (Services, _status.IsMember) = (null, false);
-        if (_status.ActiveGateway != gateway && CoordinatedShutdown.Get(system).ShutdownReason is null)
+        if (_status.LeaderGateway != gateway && CoordinatedShutdown.Get(system).ShutdownReason is null)
         {
             // No node is left to receive the shards, so a graceful leave would keep waiting for the handover.
             Cluster.Get(system).Down(Cluster.Get(system).SelfAddress);

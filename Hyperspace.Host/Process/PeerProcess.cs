@@ -101,7 +101,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     {
         try
         {
-            PrivateFiles.MakeDirectory(options.DataDirectory);
+            PrivateFiles.CreateDirectory(options.DataDirectory);
             var claim = DataDirectoryLock.Take(options.DataDirectory);
             PeerDatabase? database = null;
             var port = new ApiPort(options, apiPort);

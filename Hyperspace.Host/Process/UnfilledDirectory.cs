@@ -30,14 +30,14 @@ internal sealed class UnfilledDirectory : IDisposable
     {
         (_directory, _names, _isNew) = (directory, names, !Directory.Exists(directory));
         RefuseUnlessEmpty();
-        PrivateFiles.MakeDirectory(directory);
+        PrivateFiles.CreateDirectory(directory);
         _lock = DataDirectoryLock.Take(directory);
         try
         {
             // Check again under the lock, because a concurrent restore may have finished first.
             RefuseUnlessEmpty();
             Clear();
-            PrivateFiles.MakeDirectory(Folder);
+            PrivateFiles.CreateDirectory(Folder);
         }
         catch
         {

@@ -47,7 +47,7 @@ public sealed class ApiForwarderTests : IAsyncLifetime
     {
         using var api = new TcpListener(IPAddress.Loopback, 0);
         api.Start();
-        (_active.Api, _standby.ActiveAddress) = ((IPEndPoint)api.LocalEndpoint, _active.Address);
+        (_active.Api, _standby.LeaderAddress) = ((IPEndPoint)api.LocalEndpoint, _active.Address);
         var port = Bind();
         await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
         using var caller = new TcpClient();

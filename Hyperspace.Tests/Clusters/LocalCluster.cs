@@ -60,7 +60,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         var options = _options with
         {
             DataDirectory = _directories.Next(),
-            Database = _options.Database with { Status = new ProcessStatus { ActiveGateway = shown?.Invoke(entry) ?? entry } },
+            Database = _options.Database with { Status = new ProcessStatus { LeaderGateway = shown?.Invoke(entry) ?? entry } },
         };
         ClusterKeys.Read(_options.DataDirectory).WriteTo(options.DataDirectory);
         var member = new Member(differs?.Invoke(options) ?? options);

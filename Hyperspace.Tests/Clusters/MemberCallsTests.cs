@@ -21,7 +21,7 @@ public class MemberCallsTests(PostgresServer server)
         await using var cluster = await LocalCluster.StartAsync(server);
         var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
         var buyer = await cluster.BuyerAtAsync(member);
-        var (served, earned, reported) = (member.Status.Served, await gateway.SumAsync("payee", "spent"), new ConcurrentQueue<CallServed>());
+        var (served, earned, reported) = (member.Status.ServedCallCount, await gateway.SumAsync("payee", "spent"), new ConcurrentQueue<CallServed>());
         gateway.System.EventStream.Subscribe<CallServed>(gateway.System.ActorOf(ActorProps.Of(() => new Collector<CallServed>(reported))));
 
         // Only the gateway has this folder.
@@ -43,7 +43,7 @@ public class MemberCallsTests(PostgresServer server)
         Assert.InRange((await buyer.BuyAsync(gateway, 2))["content"]!.GetValue<string>().Length, 3_000_000, 3_000_020);
         Assert.Equal(LocalCluster.Price, (await buyer.BuyAsync(gateway, 3, fail: "broken"))["refunded"]!.GetValue<decimal>());
 
-        Assert.Equal(served + 3, member.Status.Served);
+        Assert.Equal(served + 3, member.Status.ServedCallCount);
         Assert.Equal(earned + (2 * LocalCluster.Price), await gateway.SumAsync("payee", "spent"));
         await Eventually.TrueAsync(() => reported.Any(call => call.Tool == "docs") && reported.Any(call => !call.Ok));
         Assert.True((await gateway.CallAsync("ledger.audit"))["ok"]!.GetValue<bool>());
@@ -73,12 +73,12 @@ public class MemberCallsTests(PostgresServer server)
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
         await cluster.Gateway.OfferAsync("free", new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() }, price: 0);
-        for (var i = 0; i < 8 && member.Status.Served == 0; i++)
+        for (var i = 0; i < 8 && member.Status.ServedCallCount == 0; i++)
         {
             Assert.True((await (await cluster.StartOtherAsync()).BuyAsync(cluster.Gateway, i, tool: "free"))["ok"]!.GetValue<bool>());
         }
 
-        Assert.Equal(1, member.Status.Served);
+        Assert.Equal(1, member.Status.ServedCallCount);
     }
 
     [ThoroughFact]
@@ -196,7 +196,7 @@ public class MemberCallsTests(PostgresServer server)
             {
                 var answers = await Task.WhenAll(buyers.Select(buyer => buyer.BuyAsync(cluster.Gateway, number++)));
                 Assert.All(answers, answer => Assert.True(answer["ok"]!.GetValue<bool>(), answer.ToJsonString()));
-                return member.Status.Served > 0;
+                return member.Status.ServedCallCount > 0;
             },
             60
         );

@@ -203,7 +203,7 @@ public class MemberTests(PostgresServer server)
     public async Task Process_with_a_different_build_or_settings_does_not_join_and_reports_why()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
-        var (older, dearer) = (cluster.Invite(shown: entry => entry with { Build = "0" }), cluster.Invite(options => options with { MaxCreditMicro = 1 }));
+        var (older, dearer) = (cluster.Invite(shown: entry => entry with { BuildDigest = "0" }), cluster.Invite(options => options with { MaxCreditMicro = 1 }));
         var far = cluster.Invite(shown: entry => entry with { Address = entry.Address.Replace("127.0.0.1", "192.0.2.1", StringComparison.Ordinal) });
         await Eventually.TrueAsync(() => older.Said is not null && dearer.Said is not null && far.Said is not null);
         Assert.Contains("a different build", older.Said, StringComparison.Ordinal);

@@ -73,9 +73,9 @@ public class StandbyLinkTests
         Assert.Same(other, processes.Take("server").Process);
         Assert.Null(processes.Take(null).Process);
         there.ComeBack();
-        Assert.Equal(4, status.Calls);
+        Assert.Equal(4, status.InFlightCallCount);
         there.Dispose();
-        Assert.Equal(3, status.Calls);
+        Assert.Equal(3, status.InFlightCallCount);
         processes.Remove(other);
         Assert.Null(processes.Take("server").Process);
     }

@@ -42,7 +42,7 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
             NoLogger.Instance
         );
         _bridge = new McpBridge(processes: _processes) { IsStateless = true };
-        _standby.ActiveAddress = _active.Address;
+        _standby.LeaderAddress = _active.Address;
         _worker = new StandbyWorker(_standby, _data.FullName, TimeProvider.System, _said.Add);
     }
 
@@ -80,11 +80,11 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
         await StartBothAsync();
         using var caller = new CancellationTokenSource();
         var call = _bridge.CallAsync(Wait, new { file = Released }, caller.Token);
-        await Eventually.TrueAsync(() => _standby.Calls == 1);
+        await Eventually.TrueAsync(() => _standby.InFlightCallCount == 1);
         await caller.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
         await Eventually.TrueAsync(async () => (await _bridge.CallAsync("working.cancelled")).Content == "1");
-        await Eventually.TrueAsync(() => _standby.Calls == 0);
+        await Eventually.TrueAsync(() => _standby.InFlightCallCount == 0);
     }
 
     [SkippableFact]
@@ -92,7 +92,7 @@ public sealed class StandbyToolsTests : IClassFixture<McpPartner>, IAsyncLifetim
     {
         await StartBothAsync();
         var call = _bridge.CallAsync(Wait, new { file = Released });
-        await Eventually.TrueAsync(() => _standby.Calls == 1);
+        await Eventually.TrueAsync(() => _standby.InFlightCallCount == 1);
         await _worker.CancelAsync();
         var run = await call;
         Assert.StartsWith(ErrorCodes.BridgeFailed, run.Error, StringComparison.Ordinal);

@@ -113,7 +113,7 @@ public sealed class StartAndStopTests : IDisposable
     public async Task Background_peer_has_an_owner_only_directory_and_prints_the_stop_command()
     {
         // Simulate the URL file that a killed peer leaves behind.
-        PrivateFiles.MakeDirectory(Data);
+        PrivateFiles.CreateDirectory(Data);
         var url = Path.Combine(Data, PeerLocation.UrlFileName);
         await File.WriteAllTextAsync(url, "http://127.0.0.1:1/");
         using var old = new StreamReader(new FileStream(url, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));

@@ -16,13 +16,13 @@ public sealed class BackgroundWorkTests : IDisposable
     public void Work_is_listed_after_two_seconds_and_logged_with_its_progress_after_ten()
     {
         var said = "";
-        using (var work = BackgroundWork.Of(_peer).Begin("Indexing the documents of /docs", () => said, _time, _log.Add))
+        using (var work = BackgroundWork.For(_peer).Begin("Indexing the documents of /docs", () => said, _time, _log.Add))
         {
             _time.Advance(TimeSpan.FromSeconds(1.9));
-            Assert.Empty(BackgroundWork.Of(_peer).Underway);
+            Assert.Empty(BackgroundWork.For(_peer).InProgress);
             work.Report(3, 10);
             _time.Advance(TimeSpan.FromSeconds(0.1));
-            Assert.Equal("Indexing the documents of /docs: 3 of 10, 2 s elapsed", Assert.Single(BackgroundWork.Of(_peer).Underway).ToString());
+            Assert.Equal("Indexing the documents of /docs: 3 of 10, 2 s elapsed", Assert.Single(BackgroundWork.For(_peer).InProgress).ToString());
             Assert.Empty(_log);
             said = "fetching";
             _time.Advance(TimeSpan.FromSeconds(8));
@@ -30,7 +30,7 @@ public sealed class BackgroundWorkTests : IDisposable
             _time.Advance(TimeSpan.FromSeconds(1));
         }
 
-        Assert.Empty(BackgroundWork.Of(_peer).Underway);
+        Assert.Empty(BackgroundWork.For(_peer).InProgress);
         Assert.Equal("Indexing the documents of /docs: finished after 11 s", _log[^1]);
         _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal(2, _log.Count);
@@ -39,7 +39,7 @@ public sealed class BackgroundWorkTests : IDisposable
     [Fact]
     public void Short_work_is_not_logged()
     {
-        using (BackgroundWork.Of(_peer).Begin("Indexing the documents of /docs", null, _time, _log.Add))
+        using (BackgroundWork.For(_peer).Begin("Indexing the documents of /docs", null, _time, _log.Add))
         {
             _time.Advance(TimeSpan.FromSeconds(9));
         }

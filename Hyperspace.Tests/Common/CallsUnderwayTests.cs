@@ -10,7 +10,7 @@ public class CallsUnderwayTests
     [Fact]
     public async Task Stop_drains_in_flight_calls_and_rejects_new_ones()
     {
-        var calls = new CallsUnderway();
+        var calls = new InFlightCalls();
         var (first, second) = (calls.TryBegin()!, calls.TryBegin()!);
         var stopped = calls.StopAsync(Longest, new FakeTimeProvider());
         Assert.Null(calls.TryBegin());
@@ -24,7 +24,7 @@ public class CallsUnderwayTests
     [Fact]
     public async Task Stop_times_out_if_a_call_does_not_finish()
     {
-        var (calls, time) = (new CallsUnderway(), new FakeTimeProvider());
+        var (calls, time) = (new InFlightCalls(), new FakeTimeProvider());
         using var call = calls.TryBegin();
         var stopped = calls.StopAsync(Longest, time);
         time.Advance(Longest);

@@ -67,8 +67,8 @@ public class EngineTests(ITestOutputHelper output)
         var system = engine.System;
         using var slow = new ManualResetEventSlim();
         var quick = new TaskCompletionSource<bool>();
-        system.CloseAtEnd(slow.Wait);
-        system.CloseAtEnd(() => quick.SetResult(system.WhenTerminated.IsCompleted));
+        system.CloseAfterTermination(slow.Wait);
+        system.CloseAfterTermination(() => quick.SetResult(system.WhenTerminated.IsCompleted));
         var stopping = engine.StopAsync();
         try
         {

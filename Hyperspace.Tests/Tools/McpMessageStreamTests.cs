@@ -78,7 +78,7 @@ public class McpMessageStreamTests
     public void Unpaired_surrogates_become_replacement_characters(char[] units)
     {
         var json = Encoding.UTF8.GetBytes($"\"{string.Concat(units.Concat(['\ud83d', 'a', '\udc00', '\ud83d', '\ude00']).Select(u => $"\\u{(int)u:X4}"))}\"");
-        SurrogatePairs.Mend(json);
+        SurrogatePairs.ReplaceUnpaired(json);
         var text = JsonSerializer.Deserialize<string>(json)!;
         Assert.EndsWith("\ufffda\ufffd\U0001F600", text, StringComparison.Ordinal);
         Assert.Equal(string.Concat(new string([.. units, 'x']).EnumerateRunes()), text[..units.Length] + "x");

@@ -249,7 +249,7 @@ public sealed class RunnerTests : IDisposable
     [InlineData("windows-1252", null, "Grüße")]
     public async Task Http_response_text_is_decoded_with_its_charset(string encoding, string? said, string text)
     {
-        var written = BoundedReader.EncodingOf(encoding)!;
+        var written = BoundedReader.FindEncoding(encoding)!;
         byte[] bytes = [.. said is null ? written.GetPreamble() : [], .. written.GetBytes(text)];
         await using var site = await LoopbackSite.StartAsync(s =>
             s.MapPost("/", () => Results.Bytes(bytes, said is null ? "text/plain" : $"text/plain; charset={said}"))

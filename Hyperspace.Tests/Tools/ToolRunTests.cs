@@ -235,7 +235,7 @@ public class ToolRunTests
     private static ToolRun ToRun(string result)
     {
         var message = Encoding.UTF8.GetBytes(result);
-        SurrogatePairs.Mend(message);
+        SurrogatePairs.ReplaceUnpaired(message);
         using var document = JsonDocument.Parse(message);
         return McpResults.ToRun(document.RootElement);
     }

@@ -201,7 +201,7 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, name);
         var copy = path + ".copy";
-        PrivateFiles.MakeDirectory(Path.GetDirectoryName(path)!);
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(path)!);
         PrivateFiles.Touch(copy);
         await using (var file = new FileStream(copy, FileMode.Truncate))
         await using (var command = connection.Command("SELECT content FROM hyperspace.file_parts WHERE name = $1 ORDER BY place", name))

@@ -202,7 +202,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 if (HasElapsed(lastHeartbeatAt, ClusterLimits.HeartbeatTimeout))
                 {
                     // This process may be the only one that cannot reach the database. Leave the cluster so that its shards move to processes that can.
-                    _database.Status.ActiveGateway = null;
+                    _database.Status.LeaderGateway = null;
                 }
 
                 await CloseAsync().ConfigureAwait(false);

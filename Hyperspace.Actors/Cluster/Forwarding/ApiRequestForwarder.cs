@@ -128,7 +128,7 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
 
     private void CancelIfLeaderChanged(string? place, CancellationTokenSource cancellation)
     {
-        if (place is not null && (_localApi is not null || (_status.ActiveAddress is { } now && now != place)))
+        if (place is not null && (_localApi is not null || (_status.LeaderAddress is { } now && now != place)))
         {
             cancellation.Cancel();
         }
@@ -145,7 +145,7 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
         string? reason = null;
         while (true)
         {
-            var address = _status.ActiveAddress;
+            var address = _status.LeaderAddress;
             try
             {
                 if (_localApi is { } localApi)
@@ -179,7 +179,7 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
         await _connectSlots.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            if (_localApi is not null || _status.ActiveAddress is not { } address)
+            if (_localApi is not null || _status.LeaderAddress is not { } address)
             {
                 return default;
             }

@@ -29,19 +29,19 @@ internal static class HeartbeatTable
             Environment.MachineName,
             Environment.ProcessId,
             isLeader,
-            status.Calls,
+            status.InFlightCallCount,
             (isLeader ? status.Address : null) ?? "",
             gateway?.Address ?? "",
             gateway?.Term ?? 0,
-            gateway?.Build ?? "",
-            gateway?.Settings ?? "",
+            gateway?.BuildDigest ?? "",
+            gateway?.SettingsDigest ?? "",
             !isLeader && status.IsMember,
-            status.Served
+            status.ServedCallCount
         );
         await using var leader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         var hasLeader = await leader.ReadAsync(cancellationToken).ConfigureAwait(false);
-        status.ActiveAddress = hasLeader ? leader[0] as string : null;
-        status.ActiveGateway =
+        status.LeaderAddress = hasLeader ? leader[0] as string : null;
+        status.LeaderGateway =
             hasLeader && leader[1] is string address ? new GatewayEntry(address, leader.GetInt64(2), leader.GetString(3), leader.GetString(4)) : null;
     }
 

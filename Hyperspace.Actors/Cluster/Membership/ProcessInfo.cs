@@ -19,7 +19,7 @@ public sealed record ProcessInfo(string Host, int ProcessId, bool IsLeader, Date
     /// <summary>Whether the process is a member of the leader's cluster and shares its work.</summary>
     public bool IsMember { get; init; }
 
-    /// <inheritdoc cref="ProcessStatus.Served"/>
+    /// <inheritdoc cref="ProcessStatus.ServedCallCount"/>
     public long ServedCallCount { get; init; }
 
     /// <summary>

@@ -18,7 +18,7 @@ internal sealed class InboundCalls(TimeProvider time)
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
     private readonly ConcurrentDictionary<Type, Func<IInternalMessage, CancellationToken, IAsyncEnumerable<object>>> _handlers = new();
     private readonly ConcurrentDictionary<(IActorRef Caller, long Call), CancellationTokenSource> _running = new();
-    private readonly CallsUnderway _inFlight = new();
+    private readonly InFlightCalls _inFlight = new();
 
     /// <summary>The logger for unexpected handler exceptions. Handlers should throw only <see cref="RpcException"/>.</summary>
     public ILoggingAdapter Log { get; set; } = NoLogger.Instance;

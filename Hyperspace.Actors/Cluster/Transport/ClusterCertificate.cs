@@ -21,7 +21,7 @@ internal static class ClusterCertificate
         var path = Path.Combine(dataDirectory, FileName);
         if (!File.Exists(path))
         {
-            PrivateFiles.Write(path, SelfSigned.Create("hyperspace cluster", time.GetUtcNow()));
+            PrivateFiles.Write(path, SelfSignedCertificate.Create("hyperspace cluster", time.GetUtcNow()));
         }
 
         return X509CertificateLoader.LoadPkcs12FromFile(path, null);

@@ -78,7 +78,7 @@ internal static class Terms
     /// <summary>Returns the hashes of the terms in ascending order. The working set stores these hashes instead of the terms.</summary>
     public static uint[] HashesOf(IReadOnlyList<string> terms)
     {
-        uint[] hashes = [.. terms.Select(Fnv1a.Of)];
+        uint[] hashes = [.. terms.Select(Fnv1a.Hash)];
         Array.Sort(hashes);
         return hashes;
     }

@@ -131,7 +131,7 @@ internal static class MatrixTerms
     }
 
     /// <summary>Returns the term for a word that is already normalized.</summary>
-    public static uint Hash(string word) => Fnv1a.Of(word);
+    public static uint Hash(string word) => Fnv1a.Hash(word);
 
     // A minimal English stemmer, sufficient to match a plural or participle in a query to the word in a description.
     private static string Stem(string word) =>

@@ -45,7 +45,7 @@ internal sealed class Stemmer : IDisposable
                 _known.Clear();
             }
 
-            return _known[word] = Fnv1a.Of(StemOf(word));
+            return _known[word] = Fnv1a.Hash(StemOf(word));
         }
     }
 

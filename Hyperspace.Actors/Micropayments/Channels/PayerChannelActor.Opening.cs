@@ -214,7 +214,7 @@ internal sealed partial class PayerChannelActor
         Next();
     }
 
-    private static string Cut(string text) => CutText.ToLength(text, 500);
+    private static string Cut(string text) => Truncation.ToLength(text, 500);
 
     private sealed record TermsReceived(PayerChannelCommands.Open Open, PaymentTerms Terms, IdentityBinding Binding, PeerCredit? Credit);
 

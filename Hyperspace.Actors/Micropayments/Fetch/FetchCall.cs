@@ -211,7 +211,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
     private static string NewReservation() => $"fetch-{Guid.CreateVersion7():N}";
 
-    private static string Cut(string text) => CutText.ToLength(text, TraceCharacters);
+    private static string Cut(string text) => Truncation.ToLength(text, TraceCharacters);
 }
 
 /// <summary>A command that persists a fetch event. The reply is the updated <see cref="Authorization"/> or a <see cref="Refusal"/>.</summary>

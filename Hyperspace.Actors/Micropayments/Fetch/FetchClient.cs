@@ -23,7 +23,7 @@ internal sealed record HttpAnswer(int Status, IReadOnlyDictionary<string, string
         if (
             MediaTypeHeaderValue.TryParse(Headers.GetValueOrDefault("content-type"), out var type)
             && type.CharSet is { } charset
-            && BoundedReader.EncodingOf(charset) is not (null or UTF8Encoding)
+            && BoundedReader.FindEncoding(charset) is not (null or UTF8Encoding)
         )
         {
             return BoundedReader.Decode(Body, charset);

@@ -29,9 +29,9 @@ public static class FetchExtensions
                 (system, registry, resolver) =>
                 {
                     var client = new FetchClient();
-                    system.CloseAtEnd(client.Dispose);
+                    system.CloseAfterTermination(client.Dispose);
                     var stripe = resolver.GetService<PeerOptions>().Stripe is { } account ? new StripeClient(account) : null;
-                    system.CloseAtEnd(() => stripe?.Dispose());
+                    system.CloseAfterTermination(() => stripe?.Dispose());
                     var services = new FetchServices(
                         resolver.GetService<PeerIdentity>().Wallet,
                         client,

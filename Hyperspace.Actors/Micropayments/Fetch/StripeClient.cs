@@ -125,7 +125,7 @@ internal sealed class StripeClient : IDisposable
 
         var why = (answer?["error"] as JsonObject)?["message"]?.ToString().Replace(_options.SecretKey, "***", StringComparison.Ordinal);
         throw new HttpRequestException(
-            $"Stripe returned HTTP {(int)response.StatusCode}: {CutText.ToLength(why ?? "no reason", MaxErrorText)}",
+            $"Stripe returned HTTP {(int)response.StatusCode}: {Truncation.ToLength(why ?? "no reason", MaxErrorText)}",
             null,
             response.StatusCode
         );

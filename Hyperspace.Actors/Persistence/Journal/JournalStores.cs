@@ -33,7 +33,7 @@ internal sealed class JournalStores<TStore>(TStore payments, TStore rest) : Setu
             .AddHocon(Settings<TJournal, TSnapshots>(), HoconAddMode.Prepend)
             .AddStartup(
                 (system, _) =>
-                    system.CloseAtEnd(() =>
+                    system.CloseAfterTermination(() =>
                     {
                         payments.Dispose();
                         rest.Dispose();

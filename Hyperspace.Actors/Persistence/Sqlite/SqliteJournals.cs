@@ -88,7 +88,7 @@ internal static class SqliteJournals
     internal static void KeepPrivate(string file)
     {
         PrivateFiles.Touch(file);
-        PrivateFiles.Close(file + "-wal");
-        PrivateFiles.Close(file + "-shm");
+        PrivateFiles.RestrictToOwner(file + "-wal");
+        PrivateFiles.RestrictToOwner(file + "-shm");
     }
 }

@@ -96,7 +96,7 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
         )
         {
             var first = type.First().Worker.Definition;
-            var about = CutText
+            var about = Truncation
                 .ToLength(first.Description, MaxDescription)
                 .ReplaceLineEndings(" ")
                 .Replace("</workers>", "", StringComparison.OrdinalIgnoreCase);

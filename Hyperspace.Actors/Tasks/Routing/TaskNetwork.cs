@@ -179,7 +179,7 @@ internal sealed class TaskNetwork(PeerIdentity identity, HybridClock clock, IRpc
         var (task, peer) = (new TaskId(progress.TaskId), call.Caller.ToString());
         if (_expected.ContainsKey((task, peer)))
         {
-            var message = new TaskMessages.Progressed(task, progress.StepId, peer, CutText.ToLength(progress.Progress, MaxProgress));
+            var message = new TaskMessages.Progressed(task, progress.StepId, peer, Truncation.ToLength(progress.Progress, MaxProgress));
             registry.Get<ActorKeys.Tasks>().Tell(message, ActorRefs.NoSender);
         }
 

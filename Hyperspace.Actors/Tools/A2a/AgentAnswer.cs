@@ -36,7 +36,7 @@ internal sealed record AgentAnswer(JsonElement Body, AgentError? Error)
     /// <summary>Parses a response body of the JSON-RPC or HTTP+JSON binding.</summary>
     public static AgentAnswer Read(string text)
     {
-        if (OutsideJson.Clean(text) is not { } clean)
+        if (UntrustedJson.Sanitize(text) is not { } clean)
         {
             return Unreadable("The agent's response is not valid JSON.");
         }

@@ -33,7 +33,7 @@ internal sealed partial record AgentProfile(
     private const int MaxName = ToolRules.MaxName - 8;
 
     // Cards are embedded in other messages, so the same depth limit applies.
-    private static readonly JsonDocumentOptions Strict = new() { MaxDepth = OutsideJson.MaxDepth, AllowDuplicateProperties = false };
+    private static readonly JsonDocumentOptions Strict = new() { MaxDepth = UntrustedJson.MaxDepth, AllowDuplicateProperties = false };
 
     /// <summary>Parses an agent card. Returns the profile, or a refusal if the card is invalid.</summary>
     public static (AgentProfile? Profile, Refusal? Refusal) Read(string json)
@@ -67,7 +67,7 @@ internal sealed partial record AgentProfile(
         return (
             new AgentProfile(
                 Cut(NoName().Replace(name, "-").Trim('-'), MaxName) is { Length: > 0 } plain ? plain : "agent",
-                CutText.ToBytes(DescriptionOf(card, skills), ToolRules.MaxDescription),
+                Truncation.ToBytes(DescriptionOf(card, skills), ToolRules.MaxDescription),
                 [
                     Announced,
                     .. usable is null ? [] : skills.Select(s => s.TextOf("id") ?? Word(s)).OfType<string>().Select(id => TagOf(WorkerOf + id)).Prepend(Worker),

@@ -53,7 +53,7 @@ internal sealed class CardReader(AgentHttp http)
             if (!command.Card.TrimStart().StartsWith('{'))
             {
                 return Refused(
-                    $"Invalid agent card '{CutText.ToLength(command.Card, 100)}': expected a JSON object or a URL that starts with http:// or https://.",
+                    $"Invalid agent card '{Truncation.ToLength(command.Card, 100)}': expected a JSON object or a URL that starts with http:// or https://.",
                     ErrorCodes.InvalidParams
                 );
             }

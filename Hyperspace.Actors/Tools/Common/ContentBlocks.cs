@@ -97,7 +97,7 @@ public static class ContentBlocks
     /// <summary>Sanitizes a block from another peer so that <see cref="ToJson"/> can convert it. Returns null if the block is invalid.</summary>
     internal static ContentBlock? Clean(ContentBlock block)
     {
-        if (OutsideJson.Clean(block.Json) is not { } json)
+        if (UntrustedJson.Sanitize(block.Json) is not { } json)
         {
             return null;
         }

@@ -29,7 +29,7 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
         {
             if (logger.IsEnabled(LogLevel.Warning) && _failed.TryTake(out var more))
             {
-                LogFailed(tool, who, milliseconds, CutText.ToLength(error, MaxError), more);
+                LogFailed(tool, who, milliseconds, Truncation.ToLength(error, MaxError), more);
             }
         }
         else if (logger.IsEnabled(LogLevel.Information) && _sold.TryTake(out var more))
@@ -63,10 +63,10 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
                 LogCalled(tool.Value, result.Cost, milliseconds, more);
                 break;
             case InvocationResult result:
-                LogCallFailed(tool.Value, result.Cost, milliseconds, CutText.ToLength(result.Error ?? "", MaxError), more);
+                LogCallFailed(tool.Value, result.Cost, milliseconds, Truncation.ToLength(result.Error ?? "", MaxError), more);
                 break;
             case Refusal refusal:
-                LogRefused(tool.Value, milliseconds, refusal.Code, CutText.ToLength(refusal.Message, MaxError), more);
+                LogRefused(tool.Value, milliseconds, refusal.Code, Truncation.ToLength(refusal.Message, MaxError), more);
                 break;
         }
     }

@@ -71,7 +71,7 @@ internal sealed record RemoteAttempt(
         Failure
         ?? (
             Refused is { } refused
-                ? new Refusal(refused.Code.Length is > 0 and <= 64 ? refused.Code : ErrorCodes.ToolFailed, CutText.ToLength(refused.Message, 2000))
+                ? new Refusal(refused.Code.Length is > 0 and <= 64 ? refused.Code : ErrorCodes.ToolFailed, Truncation.ToLength(refused.Message, 2000))
                 : new Refusal(ErrorCodes.PeerUnreachable, otherwise)
         );
 

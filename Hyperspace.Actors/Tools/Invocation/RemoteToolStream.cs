@@ -310,5 +310,5 @@ internal sealed class RemoteToolStream(
 
     private static string? Text(Refusal? error) => error is null ? null : $"{error.Code}: {error.Message}";
 
-    private static string Cut(string text) => CutText.ToLength(text, 2000);
+    private static string Cut(string text) => Truncation.ToLength(text, 2000);
 }

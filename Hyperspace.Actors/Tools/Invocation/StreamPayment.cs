@@ -117,7 +117,7 @@ internal sealed class StreamPayment(
                 // Conflicts are ignored: the stream ended while the voucher was in flight, and its frames report the outcome.
                 Failure ??= new Refusal(
                     ErrorCodes.ChannelRefused,
-                    $"The provider rejected a voucher for this stream: {CutText.ToLength(reply.RefusedMessage, 500)}"
+                    $"The provider rejected a voucher for this stream: {Truncation.ToLength(reply.RefusedMessage, 500)}"
                 );
             }
         }

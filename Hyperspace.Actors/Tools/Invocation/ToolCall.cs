@@ -281,7 +281,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
             cost,
             ok,
             error,
-            CutText.ToLength(command.Params, TraceCharacters),
-            output is null ? null : CutText.ToLength(output, TraceCharacters)
+            Truncation.ToLength(command.Params, TraceCharacters),
+            output is null ? null : Truncation.ToLength(output, TraceCharacters)
         );
 }

@@ -29,7 +29,7 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
     private const int MaxRequest = 2 * 1024 * 1024;
     private const int MaxRequestId = 128;
     private static readonly TimeSpan LastMoment = TimeSpan.FromSeconds(1);
-    private readonly CallsUnderway _underway = new();
+    private readonly InFlightCalls _underway = new();
 
     /// <summary>Parses an RPC request and validates its size and request id.</summary>
     /// <exception cref="RpcException">The payload is too large, is malformed, or has an invalid request id.</exception>

@@ -52,7 +52,7 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     private long _passed;
 
     /// <summary>Creates an HTTP handler that wraps each response body in this stream.</summary>
-    public static WrappedResponses Answers(HttpMessageHandler inner) => new(inner, (body, response) => new McpMessageStream(body, FramingOf(response)));
+    public static ResponseWrappingHandler Answers(HttpMessageHandler inner) => new(inner, (body, response) => new McpMessageStream(body, FramingOf(response)));
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -158,7 +158,7 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
 
     private ReadOnlyMemory<byte> Readable(Memory<byte> message)
     {
-        SurrogatePairs.Mend(message.Span);
+        SurrogatePairs.ReplaceUnpaired(message.Span);
         var json = (framing == McpFraming.Events ? ServerSentEvent.DataOf(message) : message).Span.Trim(" \t\r\n"u8);
         if (json.IsEmpty || FaultOf(json) is not { } fault)
         {
@@ -191,7 +191,7 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException or ArgumentException)
         {
-            return CutText.ToLength(e.Message, 300);
+            return Truncation.ToLength(e.Message, 300);
         }
     }
 }

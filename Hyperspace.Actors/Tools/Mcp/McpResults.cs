@@ -33,7 +33,7 @@ internal static class McpResults
 
         var given = content.ValueKind == JsonValueKind.Array ? content.EnumerateArray().Select(ContentBlocks.Read).ToList() : [];
         var hasStructured = result.TryGetProperty("structuredContent", out var json) && json.ValueKind != JsonValueKind.Null;
-        var structured = hasStructured ? OutsideJson.Clean(json.GetRawText()) : null;
+        var structured = hasStructured ? UntrustedJson.Sanitize(json.GetRawText()) : null;
         IReadOnlyList<ContentBlock> blocks = [.. given.OfType<ContentBlock>()];
         var isWhole = blocks.Count == given.Count && (structured is not null || !hasStructured);
         if (!isWhole && blocks.Count == 0 && structured is null)

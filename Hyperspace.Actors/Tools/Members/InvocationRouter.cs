@@ -60,7 +60,7 @@ internal sealed class InvocationRouter(PeerCluster cluster, ToolCalls calls, Too
                 throw new RpcException(RpcStatus.Unavailable, "The process serving this call has not received the current tool registry yet. Try again.");
             }
 
-            status?.CountServed();
+            status?.IncrementServedCalls();
             var asked = new RpcCall(PeerId.Parse(call.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
             await foreach (var frame in handler.InvokeAsync(asked, stop).ConfigureAwait(false))
             {

@@ -48,7 +48,7 @@ internal static class MemberToolsExtensions
                     );
                     var cluster = PeerCluster.For(system)!;
                     var http = new HttpRunner(new SignedRequests(peer.Identity, peer.Time));
-                    system.CloseAtEnd(http.Dispose);
+                    system.CloseAfterTermination(http.Dispose);
 
                     // A loopback URL refers to the gateway's machine, where the tool was registered.
                     var isBesideGateway = cluster.GatewayAddress!.Host == Akka.Cluster.Cluster.Get(system).SelfAddress.Host;

@@ -51,7 +51,7 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
     {
         while (!_stop.IsCancellationRequested)
         {
-            if (status.ActiveAddress is { } address)
+            if (status.LeaderAddress is { } address)
             {
                 try
                 {
@@ -89,7 +89,7 @@ public sealed class StandbyWorker(ProcessStatus status, string dataDirectory, Ti
 
         void CloseIfMoved()
         {
-            if (status.ActiveAddress is { } now && now != address)
+            if (status.LeaderAddress is { } now && now != address)
             {
                 link.Close();
             }

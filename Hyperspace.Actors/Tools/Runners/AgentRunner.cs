@@ -49,10 +49,10 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
     {
         using var document = StrictJson.Parse(parameters);
         var (asked, task) = (document.RootElement, document.RootElement.GetProperty("task"));
-        var data = asked.TryGetProperty("data", out var given) ? OutsideJson.Clean(given.GetRawText()) : null;
+        var data = asked.TryGetProperty("data", out var given) ? UntrustedJson.Sanitize(given.GetRawText()) : null;
         if (data is null && given.ValueKind != JsonValueKind.Undefined)
         {
-            return ToolRun.Failure(ErrorCodes.InvalidParams, $"The task's data is nested more than {OutsideJson.MaxDepth} levels deep or has a duplicate property name.");
+            return ToolRun.Failure(ErrorCodes.InvalidParams, $"The task's data is nested more than {UntrustedJson.MaxDepth} levels deep or has a duplicate property name.");
         }
 
         var (peer, workId) = (task.TextOf("peer") ?? "", task.TextOf("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N"));

@@ -50,6 +50,6 @@ internal static class BestPassages
         }
 
         var end = paragraph.LastIndexOf(". ", LongestPassage, StringComparison.Ordinal);
-        return end > ShortestParagraph ? paragraph[..(end + 1)] : Actors.Common.CutText.ToLength(paragraph, LongestPassage);
+        return end > ShortestParagraph ? paragraph[..(end + 1)] : Actors.Common.Truncation.ToLength(paragraph, LongestPassage);
     }
 }

@@ -184,7 +184,7 @@ internal sealed partial class FetchPage : IBuiltinTool, IDisposable
     {
         // If the declaration is readable as single bytes, the page cannot be UTF-16 (HTML standard, "prescan a byte stream").
         var name = Charset().Match(Encoding.Latin1.GetString(page, 0, Math.Min(1024, page.Length))).Groups[1].Value;
-        return name.StartsWith("utf-16", StringComparison.OrdinalIgnoreCase) || BoundedReader.EncodingOf(name) is null ? null : name;
+        return name.StartsWith("utf-16", StringComparison.OrdinalIgnoreCase) || BoundedReader.FindEncoding(name) is null ? null : name;
     }
 
     [GeneratedRegex("""<meta\s[^>]*charset\s*=\s*["']?\s*([\w-]+)""", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

@@ -134,7 +134,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         }
 
         var type = response.Content.Headers.ContentType;
-        var encoding = type?.CharSet is { } charset ? BoundedReader.EncodingOf(charset) : Encoding.UTF8;
+        var encoding = type?.CharSet is { } charset ? BoundedReader.FindEncoding(charset) : Encoding.UTF8;
         if (encoding is null || IsBinary(type, "x"u8))
         {
             var reason = encoding is null
@@ -231,7 +231,7 @@ internal sealed class HttpRunner(SignedRequests? signed = null) : IToolRunner, I
         }
 
         return BoundedReader.Decode(body, type?.CharSet) is { } text
-            ? ToolRun.Success(text, OutsideJson.Clean(text))
+            ? ToolRun.Success(text, UntrustedJson.Sanitize(text))
             : ToolRun.Failure(ErrorCodes.ToolFailed, UnknownCharset(type!));
     }
 

@@ -126,7 +126,7 @@ internal sealed class TableQuery(ToolFolders files) : IBuiltinTool
         {
             DBNull => null,
             byte[] bytes => $"[{bytes.Length} bytes]",
-            string text => CutText.ToLength(text, MaxCell),
+            string text => Truncation.ToLength(text, MaxCell),
             // JSON cannot represent infinity.
             double number when !double.IsFinite(number) => number.ToString(CultureInfo.InvariantCulture),
             var value => value,

@@ -46,12 +46,12 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
 
     /// <summary>Creates a failed result, including any output that the tool produced.</summary>
     public static ToolRun Failure(string code, string message, string content = "", string? structured = null, IReadOnlyList<ContentBlock>? blocks = null) =>
-        Bounded(new ToolRun(false, content, structured, $"{code}: {CutText.ToLength(message, MaxSentence)}") { Blocks = blocks ?? [] });
+        Bounded(new ToolRun(false, content, structured, $"{code}: {Truncation.ToLength(message, MaxSentence)}") { Blocks = blocks ?? [] });
 
     /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
     public static ToolRun Of(ToolOutcome outcome)
     {
-        var structured = outcome.Structured.Length > 0 ? OutsideJson.Clean(outcome.Structured) : null;
+        var structured = outcome.Structured.Length > 0 ? UntrustedJson.Sanitize(outcome.Structured) : null;
         var blocks = outcome.Blocks.Take(MaxBlocks).Select(ContentBlocks.Clean).OfType<ContentBlock>().ToList();
         var isWhole = blocks.Count == outcome.Blocks.Count && (structured is not null || outcome.Structured.Length == 0);
         return new ToolRun(
@@ -59,13 +59,13 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
             outcome.Content,
             structured,
             outcome.Ok ? null
-                : outcome.Error.Length > 0 ? CutText.ToLength(outcome.Error, MaxSentence)
+                : outcome.Error.Length > 0 ? Truncation.ToLength(outcome.Error, MaxSentence)
                 : ErrorCodes.ToolFailed
         )
         {
             Blocks = blocks,
             LeftOut =
-                outcome.LeftOut.Length > 0 ? CutText.ToLength(outcome.LeftOut, MaxSentence)
+                outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxSentence)
                 : isWhole ? null
                 : "Parts of the provider's result could not be parsed.",
         };
@@ -93,7 +93,7 @@ internal sealed record ToolRun(bool Ok, string Content, string? Structured, stri
         }
 
         var (room, leftOut) = (ToolLimits.ResultBytes, new List<string>());
-        var content = CutText.ToBytes(run.Content, room);
+        var content = Truncation.ToBytes(run.Content, room);
         room -= Encoding.UTF8.GetByteCount(content);
         if (content.Length < run.Content.Length)
         {

@@ -11,12 +11,12 @@ internal static class Underway
     public static IReadOnlyList<Dto.LongWork> Of(ActorSystem peer) =>
         [
             .. BackgroundWork
-                .Of(peer)
-                .Underway.Select(work => new Dto.LongWork(
-                    work.What,
+                .For(peer)
+                .InProgress.Select(work => new Dto.LongWork(
+                    work.Description,
                     work.Done,
                     work.Total,
-                    work.Said.Length > 0 ? work.Said : null,
+                    work.LastOutput.Length > 0 ? work.LastOutput : null,
                     Math.Round(work.Elapsed.TotalSeconds, 3)
                 )),
         ];

@@ -84,7 +84,7 @@ internal static partial class BackgroundPeer
         CancellationToken cancellationToken
     )
     {
-        PrivateFiles.MakeDirectory(dataDirectory);
+        PrivateFiles.CreateDirectory(dataDirectory);
         if (await AnswersAsync(dataDirectory, cancellationToken))
         {
             return false;

@@ -156,7 +156,7 @@ internal static class Backup
 
     private static async Task ExtractAsync(ZipArchiveEntry entry, string path, CancellationToken cancellationToken)
     {
-        PrivateFiles.MakeDirectory(Path.GetDirectoryName(path)!);
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(path)!);
         PrivateFiles.Touch(path);
         await using var from = await entry.OpenAsync(cancellationToken);
         await using var to = new FileStream(path, FileMode.Truncate, FileAccess.Write);

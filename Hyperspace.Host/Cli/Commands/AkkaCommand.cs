@@ -78,7 +78,7 @@ internal static class AkkaCommand
     private static RemoteClients ClientsOf(ParseResult parsed)
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-        PrivateFiles.MakeDirectory(data);
+        PrivateFiles.CreateDirectory(data);
         return new RemoteClients(data);
     }
 

@@ -76,7 +76,7 @@ internal static class ClusterCommand
                 var keys = ClusterKeys.Parse(text.ToArray());
                 OnFiles(() =>
                 {
-                    PrivateFiles.MakeDirectory(data);
+                    PrivateFiles.CreateDirectory(data);
                     keys.WriteTo(data);
                 });
                 Done(parsed, keys, $"Imported the keys of {keys.PeerId} into {data}. Start this process with the same --cluster and --database as the other processes.");

@@ -55,8 +55,8 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         return $"""
             {tool.Name} ({PinnedTool.PriceOf(tool)})
               tool: {tool.Id}
-              {CutText.ToLength(tool.Description, 600)}
-              arguments: {CutText.ToLength(tool.InputSchema?.GetRawText() ?? "{}", 6000)}
+              {Truncation.ToLength(tool.Description, 600)}
+              arguments: {Truncation.ToLength(tool.InputSchema?.GetRawText() ?? "{}", 6000)}
             """;
     }
 

@@ -111,7 +111,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
     private static async Task<ChannelPayment> PayAsync(AgentRun run, Arguments asked, string call, Payment payment, CancellationToken cancellationToken)
     {
         run.KeepKey(call, payment.ToString());
-        var memo = CutText.ToLength(asked.Reason, MaxMemo);
+        var memo = Truncation.ToLength(asked.Reason, MaxMemo);
         try
         {
             return await run.Api.CallAsync(

@@ -27,7 +27,7 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
 
         var session = await run.Api.CallAsync(new StateGet(await run.SessionAsync(cancellationToken)), cancellationToken);
         var budget = session.Budget;
-        var calls = session.Trace!.Select(s => $"\n{s.Name}: {(s.Ok ? "ok" : CutText.ToLength(s.Error ?? "failed", 200))}, {s.Cost} {budget.Currency}");
+        var calls = session.Trace!.Select(s => $"\n{s.Name}: {(s.Ok ? "ok" : Truncation.ToLength(s.Error ?? "failed", 200))}, {s.Cost} {budget.Currency}");
         return Said($"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{string.Concat(calls.TakeLast(50))}");
     }
 

@@ -29,7 +29,7 @@ internal sealed class RemoteClients(string dataDirectory)
         {
             if (!File.Exists(path))
             {
-                PrivateFiles.Write(path, SelfSigned.Create("hyperspace", TimeProvider.System.GetUtcNow()));
+                PrivateFiles.Write(path, SelfSignedCertificate.Create("hyperspace", TimeProvider.System.GetUtcNow()));
             }
 
             return X509CertificateLoader.LoadPkcs12FromFile(path, null);
@@ -76,7 +76,7 @@ internal sealed class RemoteClients(string dataDirectory)
     {
         var clients = Read().ToDictionary();
         using var own = Own();
-        using var key = X509CertificateLoader.LoadPkcs12(SelfSigned.Create(name, TimeProvider.System.GetUtcNow()), null, X509KeyStorageFlags.Exportable);
+        using var key = X509CertificateLoader.LoadPkcs12(SelfSignedCertificate.Create(name, TimeProvider.System.GetUtcNow()), null, X509KeyStorageFlags.Exportable);
         if (!clients.TryAdd(name, key.RawData))
         {
             throw new CommandException($"An actor system named '{name}' is already allowed. Choose another name, or run 'hyperspace akka withdraw' for the existing name first.");

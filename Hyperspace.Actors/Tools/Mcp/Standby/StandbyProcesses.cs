@@ -55,7 +55,7 @@ internal sealed class StandbyProcesses(ProcessStatus status)
         if (process is null)
         {
             _here += change;
-            status.Count(change);
+            status.AddInFlightCalls(change);
         }
         else if (_running.TryGetValue(process, out var running))
         {

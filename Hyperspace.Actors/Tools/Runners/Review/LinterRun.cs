@@ -63,7 +63,7 @@ internal static class LinterRun
             List<LintFinding> findings = [.. linter.Read(output).Where(finding => finding.File >= 0 && finding.File < files.Count)];
 
             // The exit code is ambiguous: linters exit with code 1 when they have findings, and some also do on failure.
-            return new LinterReview(linter, files, findings, findings.Count == 0 && errors.Length > 0 ? CutText.ToLength(errors.Trim(), 500) : null);
+            return new LinterReview(linter, files, findings, findings.Count == 0 && errors.Length > 0 ? Truncation.ToLength(errors.Trim(), 500) : null);
         }
         catch (Exception e) when (e is Win32Exception or JsonException or IOException)
         {

@@ -1,7 +1,7 @@
 namespace Hyperspace.Actors.Common;
 
 /// <summary>Counts in-flight calls so that a stopping process can drain them before it stops their dependencies. This type is thread-safe.</summary>
-internal sealed class CallsUnderway
+internal sealed class InFlightCalls
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource? _stopped;
@@ -23,7 +23,7 @@ internal sealed class CallsUnderway
     }
 
     /// <summary>Rejects new calls and waits for in-flight calls to complete. Returns false if any are still in flight after the timeout.</summary>
-    public async Task<bool> StopAsync(TimeSpan longest, TimeProvider time)
+    public async Task<bool> StopAsync(TimeSpan timeout, TimeProvider time)
     {
         lock (_gate)
         {
@@ -36,7 +36,7 @@ internal sealed class CallsUnderway
 
         try
         {
-            await _stopped.Task.WaitAsync(longest, time).ConfigureAwait(false);
+            await _stopped.Task.WaitAsync(timeout, time).ConfigureAwait(false);
             return true;
         }
         catch (TimeoutException)
@@ -56,10 +56,10 @@ internal sealed class CallsUnderway
         }
     }
 
-    private sealed class Call(CallsUnderway all) : IDisposable
+    private sealed class Call(InFlightCalls owner) : IDisposable
     {
-        private CallsUnderway? _all = all;
+        private InFlightCalls? _owner = owner;
 
-        public void Dispose() => Interlocked.Exchange(ref _all, null)?.End();
+        public void Dispose() => Interlocked.Exchange(ref _owner, null)?.End();
     }
 }

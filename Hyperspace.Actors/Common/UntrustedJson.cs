@@ -7,28 +7,28 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>Sanitizes JSON from tools and other peers before it is embedded in this peer's messages.</summary>
-internal static class OutsideJson
+internal static class UntrustedJson
 {
     /// <summary>
     /// The maximum nesting depth of untrusted JSON. A local API message allows 64 levels, including the levels that enclose the embedded JSON.
     /// </summary>
     public const int MaxDepth = 56;
 
-    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth };
-    private static readonly JsonDocumentOptions Strict = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
+    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth };
+    private static readonly JsonDocumentOptions ParserOptions = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
 
     /// <summary>
     /// Returns JSON that any parser can round-trip, with unpaired surrogates replaced by U+FFFD. Returns null if the input is not valid JSON, is nested deeper
     /// than <see cref="MaxDepth"/>, or has a duplicate property name.
     /// </summary>
-    public static string? Clean(string json)
+    public static string? Sanitize(string json)
     {
         var utf8 = Encoding.UTF8.GetBytes(json);
-        SurrogatePairs.Mend(utf8);
+        SurrogatePairs.ReplaceUnpaired(utf8);
         try
         {
-            using var document = StrictJson.Parse(utf8, Strict);
-            return utf8.AsSpan().IndexOf("\\u"u8) < 0 ? Encoding.UTF8.GetString(utf8) : Unescaped(document);
+            using var document = StrictJson.Parse(utf8, ParserOptions);
+            return utf8.AsSpan().IndexOf("\\u"u8) < 0 ? Encoding.UTF8.GetString(utf8) : WriteUnescaped(document);
         }
         catch (JsonException)
         {
@@ -39,10 +39,10 @@ internal static class OutsideJson
     /// <summary>
     /// Serializes a document without unnecessary Unicode escapes. Some writers escape every non-ASCII character as six bytes, which counts against size limits.
     /// </summary>
-    private static string Unescaped(JsonDocument document)
+    private static string WriteUnescaped(JsonDocument document)
     {
         var text = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(text, Readable))
+        using (var writer = new Utf8JsonWriter(text, WriterOptions))
         {
             document.WriteTo(writer);
         }

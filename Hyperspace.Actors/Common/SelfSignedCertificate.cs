@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>Creates self-signed certificates, which are trusted by pinning their bytes and not by their issuer.</summary>
-public static class SelfSigned
+public static class SelfSignedCertificate
 {
     private const int ValidYears = 100;
 

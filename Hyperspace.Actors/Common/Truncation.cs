@@ -1,0 +1,36 @@
+using System.Text;
+using System.Text.Unicode;
+
+namespace Hyperspace.Actors.Common;
+
+/// <summary>Truncates strings to a size limit without splitting a character.</summary>
+public static class Truncation
+{
+    /// <summary>
+    /// Truncates a string to a maximum length and appends a notice with the number of omitted characters. A string that fits is returned unchanged.
+    /// </summary>
+    public static string ToLength(string text, int maxLength)
+    {
+        if (text.Length <= maxLength)
+        {
+            return text;
+        }
+
+        const int NoticeLength = 40;
+        var prefixLength = Math.Max(0, maxLength - NoticeLength);
+        prefixLength -= prefixLength > 0 && char.IsHighSurrogate(text[prefixLength - 1]) ? 1 : 0;
+        return $"{text.AsSpan(0, prefixLength)}\n[truncated: {text.Length - prefixLength} more characters]";
+    }
+
+    /// <summary>Returns the longest prefix of a string that fits in the given number of UTF-8 bytes.</summary>
+    public static string ToBytes(string text, int maxBytes)
+    {
+        if (Encoding.UTF8.GetByteCount(text) <= maxBytes)
+        {
+            return text;
+        }
+
+        Utf8.FromUtf16(text, new byte[maxBytes], out var read, out _);
+        return text[..read];
+    }
+}
