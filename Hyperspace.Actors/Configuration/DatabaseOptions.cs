@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Configuration;
 public sealed record DatabaseOptions(DatabaseUrl Url, string? Cluster = null)
 {
     /// <summary>The name of the file in the data directory that records which database holds the journals.</summary>
-    public const string MarkFile = "database";
+    public const string MarkerFileName = "database";
 
     /// <summary>
     /// The leader's term, which starts at 1 and increases each time a process becomes the leader. The term is the fencing token: the database rejects writes

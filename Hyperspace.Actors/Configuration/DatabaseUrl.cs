@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Configuration;
 /// </summary>
 public sealed class DatabaseUrl
 {
-    private const string Form = "Use postgres://USER:PASSWORD@HOST/DATABASE and percent-encode special characters in the password: %40 for @, %23 for #, %2F for /";
+    private const string FormatHint = "Use postgres://USER:PASSWORD@HOST/DATABASE and percent-encode special characters in the password: %40 for @, %23 for #, %2F for /";
     private const int DefaultPort = 5432;
     private const string Mode = "sslmode";
     private const string RootCertificate = "sslrootcert";
@@ -49,7 +49,7 @@ public sealed class DatabaseUrl
     /// </param>
     public static bool TryParse(string text, [NotNullWhen(true)] out DatabaseUrl? url, [NotNullWhen(false)] out string? error)
     {
-        (url, error) = (null, $"Invalid PostgreSQL URL. {Form}.");
+        (url, error) = (null, $"Invalid PostgreSQL URL. {FormatHint}.");
         if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("postgres" or "postgresql") || uri.Host.Length == 0)
         {
             return false;
@@ -59,7 +59,7 @@ public sealed class DatabaseUrl
         var name = Uri.UnescapeDataString(uri.AbsolutePath.TrimStart('/'));
         if (name.Length == 0 || name.AsSpan().ContainsAny('/', '@') || uri.Fragment.Length > 0)
         {
-            error = $"The PostgreSQL URL has no valid database name. {Form}.";
+            error = $"The PostgreSQL URL has no valid database name. {FormatHint}.";
             return false;
         }
 
@@ -78,7 +78,7 @@ public sealed class DatabaseUrl
         }
 
         var user = uri.UserInfo.Split(':', 2);
-        url = new DatabaseUrl(uri.DnsSafeHost, uri.IsDefaultPort ? DefaultPort : uri.Port, name, Said(user[0]), Said(user.ElementAtOrDefault(1)))
+        url = new DatabaseUrl(uri.DnsSafeHost, uri.IsDefaultPort ? DefaultPort : uri.Port, name, UnescapeOrNull(user[0]), UnescapeOrNull(user.ElementAtOrDefault(1)))
         {
             SslMode = parameters.GetValueOrDefault(Mode),
             SslRootCertificate = parameters.GetValueOrDefault(RootCertificate),
@@ -90,5 +90,5 @@ public sealed class DatabaseUrl
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"postgres://{(User is null ? "" : User + "@")}{(Host.Contains(':') ? $"[{Host}]" : Host)}:{Port}/{Name}");
 
-    private static string? Said(string? part) => string.IsNullOrEmpty(part) ? null : Uri.UnescapeDataString(part);
+    private static string? UnescapeOrNull(string? part) => string.IsNullOrEmpty(part) ? null : Uri.UnescapeDataString(part);
 }

@@ -14,7 +14,7 @@ public enum ModelWire
 public interface IEmbeddingModel
 {
     /// <summary>Returns the name under which this model's vectors are stored. Vectors stored under a different name are ignored.</summary>
-    string NameOfVectors();
+    string GetVectorSpaceName();
 }
 
 /// <summary>A model in a local folder that runs on ONNX Runtime.</summary>
@@ -28,52 +28,52 @@ public sealed record OnnxModel(string Folder) : IEmbeddingModel
     public const string VocabularyFile = "vocab.txt";
 
     /// <summary>Returns the path of a file in the model's folder.</summary>
-    public string PathOf(string file) => Path.Combine(Folder, file);
+    public string GetFilePath(string file) => Path.Combine(Folder, file);
 
     /// <inheritdoc/>
-    public string NameOfVectors()
+    public string GetVectorSpaceName()
     {
         // The model in the folder may be replaced. Identify it by file size and time, because hashing hundreds of megabytes at every start would be too slow.
         return $"onnx {Folder} {Stamp(ModelFile)} {Stamp(VocabularyFile)}";
 
         string Stamp(string file) =>
-            new FileInfo(PathOf(file)) is { Exists: true } there ? FormattableString.Invariant($"{there.Length}-{there.LastWriteTimeUtc.Ticks}") : "none";
+            new FileInfo(GetFilePath(file)) is { Exists: true } info ? FormattableString.Invariant($"{info.Length}-{info.LastWriteTimeUtc.Ticks}") : "none";
     }
 }
 
 /// <summary>A model that is served by an HTTP endpoint.</summary>
-/// <param name="Wire">The API that the endpoint implements.</param>
+/// <param name="Api">The API that the endpoint implements.</param>
 /// <param name="Url">The base URL of the endpoint.</param>
 /// <param name="Model">The name of the model at the endpoint.</param>
 /// <param name="ApiKey">The API key to send as a bearer token, or null to send none. The key is never logged.</param>
-public sealed record ModelEndpoint(ModelWire Wire, Uri Url, string Model, string? ApiKey) : IEmbeddingModel
+public sealed record ModelEndpoint(ModelWire Api, Uri Url, string Model, string? ApiKey) : IEmbeddingModel
 {
     /// <inheritdoc/>
-    public string NameOfVectors() => Model;
+    public string GetVectorSpaceName() => Model;
 
     /// <inheritdoc/>
-    public override string ToString() => $"{Model} at {Url.GetLeftPart(UriPartial.Authority)} ({Wire})";
+    public override string ToString() => $"{Model} at {Url.GetLeftPart(UriPartial.Authority)} ({Api})";
 }
 
 /// <summary>Limits on the runs that a peer stores on disk. Local runs have separate limits, so runs from other peers never evict them.</summary>
 public sealed record ExperienceLimits
 {
     /// <summary>The maximum number of runs from other peers across all task types. Eviction starts with the task types that have the most runs.</summary>
-    public int Records { get; init; } = 1_000_000;
+    public int MaxRecords { get; init; } = 1_000_000;
 
     /// <summary>The maximum number of runs per task type. The limit applies separately to local runs and to the runs of all other peers combined.</summary>
-    public int RecordsPerTaskType { get; init; } = 65_536;
+    public int MaxRecordsPerTaskType { get; init; } = 65_536;
 
     /// <summary>The maximum number of runs per author and task type.</summary>
-    public int RecordsPerAuthor { get; init; } = 16_384;
+    public int MaxRecordsPerAuthor { get; init; } = 16_384;
 
     /// <summary>
     /// The maximum total size of envelopes per task type, in bytes. The limit applies separately to local runs and to the runs of all other peers combined.
     /// </summary>
-    public long BytesPerTaskType { get; init; } = 256L << 20;
+    public long MaxBytesPerTaskType { get; init; } = 256L << 20;
 
     /// <summary>The maximum total size of other peers' large bodies across all task types, in bytes.</summary>
-    public long BodyBytes { get; init; } = 1L << 30;
+    public long MaxBodyBytes { get; init; } = 1L << 30;
 }
 
 /// <summary>Options for learning from runs. All models are optional.</summary>
@@ -89,7 +89,7 @@ public sealed record LearningOptions
     public IEmbeddingModel? Embedder { get; init; }
 
     /// <summary>The maximum number of gossiped records accepted per author, task type and minute. Anti-entropy fetches the rest later.</summary>
-    public int RecordsPerAuthorAndMinute { get; init; } = 120;
+    public int MaxRecordsPerAuthorPerMinute { get; init; } = 120;
 
     /// <summary>The average interval at which each followed task type is synchronized with a random neighbor.</summary>
     public TimeSpan SyncInterval { get; init; } = TimeSpan.FromSeconds(20);

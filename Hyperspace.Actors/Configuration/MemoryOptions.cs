@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Configuration;
 public sealed record MemoryOptions
 {
     /// <summary>Whether this peer stores vnode replicas for the network. A light peer never does.</summary>
-    public bool Holds { get; init; } = true;
+    public bool IsReplicaPeer { get; init; } = true;
 
     /// <summary>
     /// The maximum time that a replica peer may be offline before another peer replaces it. With a short value, vnodes move every time a laptop sleeps.

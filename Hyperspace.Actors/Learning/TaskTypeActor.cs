@@ -50,7 +50,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         _topic = Topics.Trajectories(taskType);
         _services = services;
         _registry = registry;
-        _rate = new AuthorRateLimiter(services.Options.RecordsPerAuthorAndMinute, window: TimeSpan.FromMinutes(1), maxAuthors: 4_096);
+        _rate = new AuthorRateLimiter(services.Options.MaxRecordsPerAuthorPerMinute, window: TimeSpan.FromMinutes(1), maxAuthors: 4_096);
         _exchange = Context.Watch(
             Context.ActorOf(
                 ActorProps.Of(() =>

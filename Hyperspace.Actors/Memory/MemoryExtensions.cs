@@ -44,7 +44,7 @@ public static class MemoryExtensions
                     resolver.GetService<HybridClock>(),
                     resolver.GetService<TimeProvider>(),
                     options.Memory,
-                    options.Memory.Holds && options.Profile == PeerProfile.Full,
+                    options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full,
                     store,
                     new HeldVnodes(store, resolver.GetService<TimeProvider>()),
                     secret,

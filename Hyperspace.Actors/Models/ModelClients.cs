@@ -15,13 +15,13 @@ internal static class ModelClients
 
     /// <summary>Creates a chat client for a model endpoint.</summary>
     public static IChatClient Chat(ModelEndpoint endpoint) =>
-        endpoint.Wire == ModelWire.Ollama
+        endpoint.Api == ModelWire.Ollama
             ? Ollama(endpoint, ModelHttp.MaxAnswerBytes)
             : OpenAi(endpoint, ModelHttp.MaxAnswerBytes).GetChatClient(endpoint.Model).AsIChatClient();
 
     /// <summary>Creates an embedding generator that accepts responses of up to <paramref name="maxAnswerBytes"/> bytes.</summary>
     public static IEmbeddingGenerator<string, Embedding<float>> Embedder(ModelEndpoint endpoint, int maxAnswerBytes) =>
-        endpoint.Wire == ModelWire.Ollama
+        endpoint.Api == ModelWire.Ollama
             ? Ollama(endpoint, maxAnswerBytes)
             : OpenAi(endpoint, maxAnswerBytes).GetEmbeddingClient(endpoint.Model).AsIEmbeddingGenerator();
 

@@ -91,7 +91,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
                 DataDirectory = directory,
 
                 // // Disable the per-author rate limit, because the benchmark measures ingestion.
-                Learning = new LearningOptions { RecordsPerAuthorAndMinute = int.MaxValue },
+                Learning = new LearningOptions { MaxRecordsPerAuthorPerMinute = int.MaxValue },
             }
         );
         var host = builder.Build();

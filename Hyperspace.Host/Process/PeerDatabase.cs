@@ -29,7 +29,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
     /// <exception cref="CommandException">The journals are in a database, but no database is configured.</exception>
     public static async Task<PeerDatabase?> OpenAsync(PeerOptions options, Action<ProcessInfo?>? standingBy, CancellationToken cancellationToken)
     {
-        var mark = Path.Combine(options.DataDirectory, DatabaseOptions.MarkFile);
+        var mark = Path.Combine(options.DataDirectory, DatabaseOptions.MarkerFileName);
         if (options.Database is not { } database)
         {
             return !File.Exists(mark)

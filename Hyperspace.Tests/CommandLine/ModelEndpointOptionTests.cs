@@ -15,7 +15,7 @@ public class ModelEndpointOptionTests
             ModelEndpointOption.Parse("openai=http://127.0.0.1:8000/v1,model=qwen2.5:7b,q4", "secret-key", out _)
         );
         var ollama = ModelEndpointOption.Parse("OLLAMA=https://models.example, model=llama3", null, out _)!;
-        Assert.Equal((ModelWire.Ollama, "llama3", null), (ollama.Wire, ollama.Model, ollama.ApiKey));
+        Assert.Equal((ModelWire.Ollama, "llama3", null), (ollama.Api, ollama.Model, ollama.ApiKey));
         Assert.DoesNotContain("secret-key", (ollama with { ApiKey = "secret-key" }).ToString(), StringComparison.Ordinal);
     }
 

@@ -101,7 +101,7 @@ public class OnnxEmbedderTests
     public async Task Search_falls_back_to_the_other_rankers_when_the_model_is_corrupt()
     {
         using var tiny = new TinyOnnxModel(Table);
-        await File.WriteAllTextAsync(tiny.Model.PathOf(OnnxModel.ModelFile), "no model");
+        await File.WriteAllTextAsync(tiny.Model.GetFilePath(OnnxModel.ModelFile), "no model");
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(7, embedder: tiny.Model);
         alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
@@ -115,7 +115,7 @@ public class OnnxEmbedderTests
     public void Invalid_library_path_is_reported_with_the_environment_variable_name()
     {
         using var tiny = new TinyOnnxModel(Table);
-        foreach (var path in new[] { "/nowhere/libonnxruntime.so", tiny.Model.PathOf(OnnxModel.VocabularyFile) })
+        foreach (var path in new[] { "/nowhere/libonnxruntime.so", tiny.Model.GetFilePath(OnnxModel.VocabularyFile) })
         {
             Assert.Equal(0, OnnxLibrary.Find(path, out var missing));
             Assert.Contains($"The file in {OnnxLibrary.Variable} could not be loaded", missing, StringComparison.Ordinal);
@@ -126,10 +126,10 @@ public class OnnxEmbedderTests
     public void Vector_cache_name_changes_when_the_model_file_changes()
     {
         using var tiny = new TinyOnnxModel(Table);
-        var before = tiny.Model.NameOfVectors();
-        Assert.Equal(before, tiny.Model.NameOfVectors());
-        File.AppendAllText(tiny.Model.PathOf(OnnxModel.ModelFile), "more");
-        Assert.NotEqual(before, tiny.Model.NameOfVectors());
+        var before = tiny.Model.GetVectorSpaceName();
+        Assert.Equal(before, tiny.Model.GetVectorSpaceName());
+        File.AppendAllText(tiny.Model.GetFilePath(OnnxModel.ModelFile), "more");
+        Assert.NotEqual(before, tiny.Model.GetVectorSpaceName());
     }
 
     private static async Task<List<float[]>> VectorsAsync(OnnxEmbedder embedder, params string[] texts) =>

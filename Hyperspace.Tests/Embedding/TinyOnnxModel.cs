@@ -16,8 +16,8 @@ internal sealed class TinyOnnxModel : IDisposable
 
     public TinyOnnxModel(IReadOnlyList<(string Word, float[] Row)> table, bool perText = false, string[]? inputs = null)
     {
-        File.WriteAllLines(Model.PathOf(OnnxModel.VocabularyFile), table.Select(t => t.Word));
-        File.WriteAllBytes(Model.PathOf(OnnxModel.ModelFile), ModelProto(table, perText, inputs ?? ["input_ids", "attention_mask"]));
+        File.WriteAllLines(Model.GetFilePath(OnnxModel.VocabularyFile), table.Select(t => t.Word));
+        File.WriteAllBytes(Model.GetFilePath(OnnxModel.ModelFile), ModelProto(table, perText, inputs ?? ["input_ids", "attention_mask"]));
     }
 
     public OnnxModel Model => new(_folder.FullName);

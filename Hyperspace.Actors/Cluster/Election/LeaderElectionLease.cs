@@ -85,7 +85,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
             // Start the heartbeats before the migration, which can take long. Followers treat a leader without heartbeats as hung.
             lease._heartbeatLoop = lease.RunHeartbeatLoopAsync();
             await JournalMigration.RunAsync(database with { Term = lease.Term }, dataDirectory, cancellationToken).ConfigureAwait(false);
-            PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkFile), Encoding.UTF8.GetBytes(database.Url.ToString()));
+            PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName), Encoding.UTF8.GetBytes(database.Url.ToString()));
             return lease;
         }
         catch (Exception e)

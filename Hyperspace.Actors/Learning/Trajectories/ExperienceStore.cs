@@ -56,7 +56,7 @@ internal sealed class ExperienceStore : IExperienceStore
     )
     {
         _path = Path.Combine(dataDirectory, ExperienceFile.FileName);
-        _recordsPerAuthor = limits.RecordsPerAuthor;
+        _recordsPerAuthor = limits.MaxRecordsPerAuthor;
         _isProven = isProven;
         _log = log;
         ExperienceFile.Prepare(_path);

@@ -44,9 +44,9 @@ internal sealed partial class ExperienceWriter
                 ("$type", taskType),
                 ("$own", own ? 1 : 0),
                 ("$proven", own ? "[]" : ExperienceFile.Proven(_file, _transaction, taskType, _isProven)),
-                ("$perAuthor", own ? _limits.RecordsPerTaskType : _limits.RecordsPerAuthor),
-                ("$records", own ? _limits.RecordsPerTaskType : _level),
-                ("$bytes", _limits.BytesPerTaskType)
+                ("$perAuthor", own ? _limits.MaxRecordsPerTaskType : _limits.MaxRecordsPerAuthor),
+                ("$records", own ? _limits.MaxRecordsPerTaskType : _level),
+                ("$bytes", _limits.MaxBytesPerTaskType)
             )
         )
         {
@@ -100,12 +100,12 @@ internal sealed partial class ExperienceWriter
     private void KeepLevel()
     {
         var shares = _shares.Where(share => !share.Key.Own).ToList();
-        if (shares.Sum(share => share.Value.Records) <= _limits.Records + (_limits.Records / 16))
+        if (shares.Sum(share => share.Value.Records) <= _limits.MaxRecords + (_limits.MaxRecords / 16))
         {
             return;
         }
 
-        var left = (long)_limits.Records;
+        var left = (long)_limits.MaxRecords;
         var still = shares.Count;
         foreach (var records in shares.Select(share => share.Value.Records).Order())
         {
@@ -118,7 +118,7 @@ internal sealed partial class ExperienceWriter
             still--;
         }
 
-        _level = (int)Math.Clamp(left / Math.Max(1, still), 1, _limits.RecordsPerTaskType);
+        _level = (int)Math.Clamp(left / Math.Max(1, still), 1, _limits.MaxRecordsPerTaskType);
         foreach (var share in shares.Where(share => share.Value.Records > _level))
         {
             Evict(share.Key.TaskType, own: false);
@@ -150,7 +150,7 @@ internal sealed partial class ExperienceWriter
             DELETE FROM bodies WHERE number IN (
               SELECT number FROM (SELECT number, sum(length(bytes)) OVER (ORDER BY number DESC) AS total FROM bodies WHERE own = 0) WHERE total > $most)
             """,
-            ("$most", _limits.BodyBytes)
+            ("$most", _limits.MaxBodyBytes)
         );
         cut.ExecuteNonQuery();
     }

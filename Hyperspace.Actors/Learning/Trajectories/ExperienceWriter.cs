@@ -48,7 +48,7 @@ internal sealed partial class ExperienceWriter : IDisposable
 
         _insertEnvelope = file.Command("INSERT INTO envelopes (bytes) VALUES ($bytes)");
         _insertEnvelope.Parameters.Add(new SqliteParameter { ParameterName = "$bytes" });
-        _level = limits.RecordsPerTaskType;
+        _level = limits.MaxRecordsPerTaskType;
         Count();
         ForgetAuthors();
     }
@@ -71,7 +71,7 @@ internal sealed partial class ExperienceWriter : IDisposable
     {
         foreach (var ((taskType, own), share) in _shares.ToList())
         {
-            var slack = Math.Max(1, Math.Min(own ? _limits.RecordsPerTaskType : _level, _limits.RecordsPerAuthor) / 16);
+            var slack = Math.Max(1, Math.Min(own ? _limits.MaxRecordsPerTaskType : _level, _limits.MaxRecordsPerAuthor) / 16);
             if (share.AddedSinceCut >= slack)
             {
                 Evict(taskType, own);
@@ -80,7 +80,7 @@ internal sealed partial class ExperienceWriter : IDisposable
 
         KeepLevel();
         EvictBodies();
-        if (_newAuthors >= _limits.RecordsPerTaskType)
+        if (_newAuthors >= _limits.MaxRecordsPerTaskType)
         {
             ForgetAuthors();
         }

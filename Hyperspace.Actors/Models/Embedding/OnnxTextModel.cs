@@ -36,7 +36,7 @@ internal sealed class OnnxTextModel : IDisposable
         try
         {
             var tokenizer = BertTokenizer.Create(
-                model.PathOf(OnnxModel.VocabularyFile),
+                model.GetFilePath(OnnxModel.VocabularyFile),
                 new BertOptions { LowerCaseBeforeTokenization = true, RemoveNonSpacingMarks = true }
             );
 
@@ -47,7 +47,7 @@ internal sealed class OnnxTextModel : IDisposable
                 InterOpNumThreads = 1,
                 LogSeverityLevel = OrtLoggingLevel.ORT_LOGGING_LEVEL_ERROR,
             };
-            var loaded = new OnnxTextModel(model, tokenizer, new InferenceSession(model.PathOf(OnnxModel.ModelFile), options));
+            var loaded = new OnnxTextModel(model, tokenizer, new InferenceSession(model.GetFilePath(OnnxModel.ModelFile), options));
             if (loaded.AsksForOtherThan() is { } other)
             {
                 loaded.Dispose();

@@ -22,7 +22,7 @@ internal sealed class TextEmbedder : IDisposable
     public string Missing { get; }
 
     /// <summary>The name under which the model's vectors are stored. Vectors stored under another name are ignored.</summary>
-    public string NameOfVectors => _model.NameOfVectors();
+    public string NameOfVectors => _model.GetVectorSpaceName();
 
     /// <summary>Whether the model runs on this machine, so that texts never leave the machine.</summary>
     public bool IsOnThisMachine => _model is OnnxModel or ModelEndpoint { Url.IsLoopback: true };

@@ -97,7 +97,7 @@ internal static class DirectoryFindings
         );
 
     /// <summary>Returns whether the peer of a data directory stores its state in PostgreSQL.</summary>
-    public static bool HasDatabase(string directory) => File.Exists(Path.Combine(directory, DatabaseOptions.MarkFile));
+    public static bool HasDatabase(string directory) => File.Exists(Path.Combine(directory, DatabaseOptions.MarkerFileName));
 
     private static string? DamageOf(string path)
     {

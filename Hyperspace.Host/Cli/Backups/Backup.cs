@@ -37,7 +37,7 @@ internal static class Backup
         "challenge-key",
         RemoteClients.CertificateFile,
         RemoteClients.ClientsFile,
-        DatabaseOptions.MarkFile,
+        DatabaseOptions.MarkerFileName,
         "webhooks.json",
         "peers",
     ];

@@ -100,7 +100,7 @@ internal static class BackupCommands
 
     private static string JournalsElsewhere(string dataDirectory)
     {
-        var mark = Path.Combine(dataDirectory, DatabaseOptions.MarkFile);
+        var mark = Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName);
         return File.Exists(mark) ? $" that excludes its journals and therefore its payment records (back up {File.ReadAllText(mark)} with pg_dump)" : "";
     }
 

@@ -31,7 +31,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         RemoteClients.ClientsFile,
         "chains.json",
         PeerLocation.TokenFileName,
-        DatabaseOptions.MarkFile,
+        DatabaseOptions.MarkerFileName,
         "identity.key",
     ];
 
@@ -107,7 +107,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
 
         // Without this marker file, the directory could start a second instance of the peer with separate journals. If the export has a marker with the
         // database address, that marker overwrites this one below.
-        PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkFile), "the database of its other processes"u8);
+        PrivateFiles.Write(Path.Combine(dataDirectory, DatabaseOptions.MarkerFileName), "the database of its other processes"u8);
         foreach (var name in Names.Where(Files.ContainsKey))
         {
             PrivateFiles.Write(Path.Combine(dataDirectory, name), Files[name]);

@@ -46,7 +46,7 @@ internal sealed class EmbedderOption
         }
 
         var model = new OnnxModel(Path.GetFullPath(folder));
-        string[] missing = [.. new[] { OnnxModel.ModelFile, OnnxModel.VocabularyFile }.Where(f => !File.Exists(model.PathOf(f)))];
+        string[] missing = [.. new[] { OnnxModel.ModelFile, OnnxModel.VocabularyFile }.Where(f => !File.Exists(model.GetFilePath(f)))];
         error = missing.Length == 0 ? "" : $"{string.Join(" and ", missing)} not found in {model.Folder}. Use {Folder}.";
         return missing.Length == 0 ? model : null;
     }

@@ -47,7 +47,7 @@ public sealed class ExperienceStoreTests : IDisposable
     public async Task Unfinished_run_survives_restarts_and_is_not_evicted_until_it_is_finished()
     {
         var (first, second) = (Runs.Sealed(1, 0.0, "worst"), Runs.Sealed(1, 0.1, "second"));
-        var limits = new ExperienceLimits { RecordsPerTaskType = 16 };
+        var limits = new ExperienceLimits { MaxRecordsPerTaskType = 16 };
         await using (var store = Open(limits))
         {
             Assert.Equal(
@@ -100,7 +100,7 @@ public sealed class ExperienceStoreTests : IDisposable
                 )
             )
             .ToList();
-        await using (var store = Open(new ExperienceLimits { RecordsPerTaskType = 16 }))
+        await using (var store = Open(new ExperienceLimits { MaxRecordsPerTaskType = 16 }))
         {
             foreach (var run in tried)
             {
@@ -158,7 +158,7 @@ public sealed class ExperienceStoreTests : IDisposable
     [Fact]
     public async Task Flooding_author_evicts_only_its_own_runs()
     {
-        await using var store = Open(new ExperienceLimits { RecordsPerTaskType = 32, RecordsPerAuthor = 24 });
+        await using var store = Open(new ExperienceLimits { MaxRecordsPerTaskType = 32, MaxRecordsPerAuthor = 24 });
         var own = Runs.Sealed(1, 0.1, "mine");
         var other = Runs.Sealed(2, 0.2, "theirs");
         await store.KeepAsync(own);
@@ -177,7 +177,7 @@ public sealed class ExperienceStoreTests : IDisposable
     public async Task Half_of_the_quota_is_reserved_for_trusted_authors()
     {
         var proven = Runs.Author(2).PeerId.ToString();
-        await using var store = new ExperienceStore(_directory, Self, new ExperienceLimits { RecordsPerTaskType = 4 }, NullLogger.Instance, author =>
+        await using var store = new ExperienceStore(_directory, Self, new ExperienceLimits { MaxRecordsPerTaskType = 4 }, NullLogger.Instance, author =>
             author == proven
         );
         var theirs = Enumerable.Range(0, 3).Select(i => Runs.Sealed(2, 0.1 + (i / 10.0), "proven", i)).ToList();
@@ -194,7 +194,7 @@ public sealed class ExperienceStoreTests : IDisposable
     [Fact]
     public async Task Task_type_with_the_most_runs_is_evicted_from_at_the_total_limit()
     {
-        await using var store = Open(new ExperienceLimits { Records = 64 });
+        await using var store = Open(new ExperienceLimits { MaxRecords = 64 });
         for (var batch = 0; batch < 10; batch++)
         {
             await Task.WhenAll(Enumerable.Range(batch * 20, 20).Select(i => store.KeepAsync(Sealed("large", i), "large")));
@@ -210,7 +210,7 @@ public sealed class ExperienceStoreTests : IDisposable
     [Fact]
     public async Task Local_runs_advertised_to_neighbors_are_capped_at_the_per_author_limit()
     {
-        await using var store = Open(new ExperienceLimits { RecordsPerAuthor = 8 });
+        await using var store = Open(new ExperienceLimits { MaxRecordsPerAuthor = 8 });
         var runs = Enumerable.Range(0, 30).Select(i => Runs.Sealed(1, i / 30.0, $"goal {i}", i)).ToList();
         await Task.WhenAll(runs.Select(run => store.KeepAsync(run)));
         var ids = await store.IdsAsync(Runs.TaskType);
@@ -222,7 +222,7 @@ public sealed class ExperienceStoreTests : IDisposable
     public async Task Evicted_runs_are_not_requested_again()
     {
         // // Simulates a neighbor with different limits or a different eviction threshold.
-        await using var store = Open(new ExperienceLimits { RecordsPerTaskType = 16 });
+        await using var store = Open(new ExperienceLimits { MaxRecordsPerTaskType = 16 });
         var theirs = Enumerable.Range(0, 60).Select(i => Runs.Sealed(2 + (i % 5), i / 60.0, $"goal {i}", i)).ToList();
         var comparison = Compare(await store.IdsAsync(Runs.TaskType));
         Assert.Equal(theirs.Count, comparison.Count);
@@ -267,7 +267,7 @@ public sealed class ExperienceStoreTests : IDisposable
     [Fact]
     public async Task Authors_are_deleted_after_all_their_runs_are_evicted()
     {
-        await using (var store = Open(new ExperienceLimits { RecordsPerTaskType = 8 }))
+        await using (var store = Open(new ExperienceLimits { MaxRecordsPerTaskType = 8 }))
         {
             for (var i = 0; i < 40; i++)
             {
