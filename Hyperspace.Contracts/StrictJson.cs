@@ -11,12 +11,12 @@ namespace Hyperspace.Contracts;
 /// </summary>
 public static class StrictJson
 {
-    private const int DefaultDepth = 64;
+    private const int DefaultMaxDepth = 64;
     private static readonly UTF8Encoding Utf8Strict = new(false, true);
 
     /// <summary>Validates all string values and property names in a JSON document.</summary>
     /// <exception cref="JsonException">The input is not valid UTF-8, or contains an unpaired surrogate.</exception>
-    public static void Check(ReadOnlySpan<byte> utf8, int maxDepth = 0)
+    public static void Validate(ReadOnlySpan<byte> utf8, int maxDepth = 0)
     {
         if (!Utf8.IsValid(utf8))
         {
@@ -32,7 +32,7 @@ public static class StrictJson
             utf8,
             new JsonReaderOptions
             {
-                MaxDepth = maxDepth == 0 ? DefaultDepth : maxDepth,
+                MaxDepth = maxDepth == 0 ? DefaultMaxDepth : maxDepth,
                 CommentHandling = JsonCommentHandling.Skip,
                 AllowTrailingCommas = true,
             }
@@ -57,12 +57,12 @@ public static class StrictJson
     /// <exception cref="JsonException">The input is not valid JSON, or contains an invalid string.</exception>
     public static JsonDocument Parse(ReadOnlyMemory<byte> utf8, JsonDocumentOptions options = default)
     {
-        Check(utf8.Span, options.MaxDepth);
+        Validate(utf8.Span, options.MaxDepth);
         return JsonDocument.Parse(utf8, options);
     }
 
     /// <inheritdoc cref="Parse(ReadOnlyMemory{byte}, JsonDocumentOptions)"/>
-    public static JsonDocument Parse(string json, JsonDocumentOptions options = default) => Parse(Bytes(json), options);
+    public static JsonDocument Parse(string json, JsonDocumentOptions options = default) => Parse(GetUtf8Bytes(json), options);
 
     /// <summary>
     /// Validates all strings, then parses the input with <see cref="JsonNode.Parse(ReadOnlySpan{byte}, JsonNodeOptions?, JsonDocumentOptions)"/>.
@@ -70,14 +70,14 @@ public static class StrictJson
     /// <exception cref="JsonException">The input is not valid JSON, or contains an invalid string.</exception>
     public static JsonNode? ParseNode(ReadOnlySpan<byte> utf8, JsonDocumentOptions options = default)
     {
-        Check(utf8, options.MaxDepth);
+        Validate(utf8, options.MaxDepth);
         return JsonNode.Parse(utf8, documentOptions: options);
     }
 
     /// <inheritdoc cref="ParseNode(ReadOnlySpan{byte}, JsonDocumentOptions)"/>
-    public static JsonNode? ParseNode(string json, JsonDocumentOptions options = default) => ParseNode(Bytes(json), options);
+    public static JsonNode? ParseNode(string json, JsonDocumentOptions options = default) => ParseNode(GetUtf8Bytes(json), options);
 
-    private static byte[] Bytes(string json)
+    private static byte[] GetUtf8Bytes(string json)
     {
         try
         {

@@ -31,16 +31,16 @@ public static class Topics
     public static string Tasks(string taskType) => TasksPrefix + taskType;
 
     /// <summary>Returns the capability topic of a peer.</summary>
-    public static string CapabilitiesOf(string peerId) => $"{Capabilities}/{peerId}";
+    public static string CapabilitiesFor(string peerId) => $"{Capabilities}/{peerId}";
 
     /// <summary>Returns the trajectory topic of a task type.</summary>
     public static string Trajectories(string taskType) => TrajectoriesPrefix + taskType;
 
     /// <summary>Returns the topic for ratings of a peer.</summary>
-    public static string ReputationOf(string peerId) => $"{Reputation}/{peerId}";
+    public static string ReputationFor(string peerId) => $"{Reputation}/{peerId}";
 
     /// <summary>Returns the settlement topic of a round.</summary>
-    public static string SettlementsOf(string round) => $"{Settlements}/{round}";
+    public static string SettlementsFor(string round) => $"{Settlements}/{round}";
 }
 
 /// <summary>The type identifiers of signed envelopes.</summary>

@@ -70,8 +70,8 @@ public sealed class DatabaseUrl
             parameters[pair[0]] = Uri.UnescapeDataString(pair.ElementAtOrDefault(1) ?? "");
         }
 
-        error = KnownNames.Refuse(parameters.Keys, [Mode, RootCertificate], "database URL parameter")
-            ?? (parameters.TryGetValue(Mode, out var mode) ? KnownNames.Refuse([mode], Modes, Mode) : null);
+        error = NameSuggestions.Validate(parameters.Keys, [Mode, RootCertificate], "database URL parameter")
+            ?? (parameters.TryGetValue(Mode, out var mode) ? NameSuggestions.Validate([mode], Modes, Mode) : null);
         if (error is not null)
         {
             return false;

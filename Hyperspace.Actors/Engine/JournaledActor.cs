@@ -28,7 +28,7 @@ internal abstract class JournaledActor : PersistentActor
         JournalPluginId = journal;
         SnapshotPluginId = Journals.SnapshotsOf(journal);
         Recovery = UnwrittenJournals.Of(Context.System).Contains(persistenceId) ? Recovery.None : Recovery.Default;
-        Command<CheckPart>(_ => Sender.Tell(new PartChecked(Problem)));
+        Command<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(Problem)));
         Command<SaveSnapshotSuccess>(OnSnapshotSaved);
         Command<SaveSnapshotFailure>(failed =>
             Log.Warning(failed.Cause, "Failed to save a snapshot of {0}. Its events are persisted, but recovery will take longer.", PersistenceId)
@@ -49,7 +49,7 @@ internal abstract class JournaledActor : PersistentActor
     /// <summary>The reply sent to a caller whose write failed, usually a <see cref="Refusal"/>.</summary>
     protected abstract object Unwritten { get; }
 
-    /// <summary>The problem to report in <see cref="PartChecked"/>, or null if the actor is healthy.</summary>
+    /// <summary>The problem to report in <see cref="HealthProbeResult"/>, or null if the actor is healthy.</summary>
     protected virtual string? Problem => null;
 
     /// <summary>Registers <paramref name="handler"/> for commands of a type.</summary>

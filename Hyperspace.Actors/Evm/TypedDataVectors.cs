@@ -36,11 +36,11 @@ public static class TypedDataVectors
         // Third-party files can have extra metadata. Reject only near-miss names, because a misspelled section would be skipped silently.
         string[] kinds = ["vectors", "malleability", "mustReject"];
         if (
-            file.EnumerateObject().Select(p => p.Name).FirstOrDefault(name => !kinds.Contains(name) && KnownNames.Nearest(name, kinds) is not null) is
+            file.EnumerateObject().Select(p => p.Name).FirstOrDefault(name => !kinds.Contains(name) && NameSuggestions.FindClosest(name, kinds) is not null) is
             { } misspelled
         )
         {
-            throw new FormatException(KnownNames.Refuse([misspelled], kinds, "member"));
+            throw new FormatException(NameSuggestions.Validate([misspelled], kinds, "member"));
         }
 
         var (passed, failures) = (0, new List<Failure>());

@@ -42,7 +42,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
         });
         Receive<IFollowMessage>(_followed.Tell);
-        Receive<CheckPart>(_followed.Forward);
+        Receive<HealthProbe>(_followed.Forward);
         Receive<FindUnfinished>(_ => _store.UnfinishedTaskTypesAsync().PipeTo(Self, success: found => new Unfinished(found)));
         Receive<Unfinished>(found =>
         {

@@ -91,7 +91,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _comparison = Context.ActorOf(ActorProps.Of(() => new AuthorComparisonActor(self, registry, services)), "author-comparison");
         Context.ActorOf(ActorProps.Of(() => new MatrixSyncActor(self, services)), "sync");
 
-        Receive<CheckPart>(_ => Sender.Tell(new PartChecked()));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MatrixCommands.Search>(search =>
         {
             if (MatrixChecks.Of(search) is { } refusal)
@@ -191,7 +191,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
                     _gossip.Tell(new GossipCommands.Publish(Topics.MatrixFeedback, envelope.Bytes.ToArray()), self);
                 }
 
-                replyTo.Tell(new MatrixVoteTaken(ordinal), self);
+                replyTo.Tell(new MatrixVoteRecorded(ordinal), self);
             },
             replyTo
         );

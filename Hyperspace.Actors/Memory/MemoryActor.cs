@@ -74,7 +74,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             )
         );
         Receive<MemoryCommands.Forget>(forget => PersistAndReply(_notes.Decide(forget), (_, change, _) => new MemoriesForgotten(change.Removed.Count)));
-        Receive<CheckPart>(_ => Sender.Tell(new PartChecked()));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Private.Exported)));
         Receive<MemoryCommands.Restore>(OnRestore);
         Receive<Fetched>(OnFetched);

@@ -62,7 +62,7 @@ internal sealed class AntiEntropyActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        _services.Gossip.Tell(new GossipCommands.Subscribe(_set.Topic, WithOwn: true));
+        _services.Gossip.Tell(new GossipCommands.Subscribe(_set.Topic, IncludeLocal: true));
         _observation = _services.Network.Observe(new Neighbours(Self));
         foreach (var peer in _services.Network.ConnectedPeers)
         {

@@ -62,7 +62,7 @@ public static class Ratings
     private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out VerifiedRating? verified)
     {
         verified = Read(data, out _);
-        return verified is null || (topic != Topics.Reputation && topic != Topics.ReputationOf(verified.Ratee)) ? Validation.Reject
+        return verified is null || (topic != Topics.Reputation && topic != Topics.ReputationFor(verified.Ratee)) ? Validation.Reject
             : Untimely(verified, now).Length > 0 ? Validation.Ignore
             : Validation.Accept;
     }

@@ -35,7 +35,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private readonly IActorRef _gossip;
     private readonly AuthorRateLimiter _rated = new(perWindow: 1, RatingWindow, MaxRatedPeers);
     private readonly Dictionary<string, ReputationCommands.Replayed> _replays = new(StringComparer.Ordinal);
-    private readonly List<ReputationCommands.Called> _calls = [];
+    private readonly List<ReputationCommands.CallCompleted> _calls = [];
     private ReputationState _state;
 
     public ReputationActor(PeerIdentity identity, HybridClock clock, TimeProvider time, LearningOptions options, CurrentTrust current, IActorRef gossip)
@@ -58,7 +58,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
             PersistUpdate(_state.Decide(predicted with { Added = [.. predicted.Added.Take(MaxReplays)] }, _time.GetUtcNow()))
         );
         Command<ReplayDue>(due => ApplyReplay(due.Source));
-        Command<ReputationCommands.Called>(OnCalled);
+        Command<ReputationCommands.CallCompleted>(OnCalled);
         Command<CallsDue>(_ => PersistCalls(ActorRefs.Nobody, () => { }));
         CommandAfterCalls<ReputationCommands.Rate>(OnRate);
         CommandAfterCalls<ReputationCommands.Get>(get =>
@@ -130,7 +130,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     }
 
     /// <summary>Persists the first call immediately and batches the calls of a burst into shared commits.</summary>
-    private void OnCalled(ReputationCommands.Called command)
+    private void OnCalled(ReputationCommands.CallCompleted command)
     {
         _calls.Add(command);
         if (_calls.Count >= CallsPerWrite || !Timers.IsTimerActive(CallsDue.Instance))
@@ -223,7 +223,7 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
     private void Publish(VerifiedReceipt receipt, SignedEnvelope rating)
     {
         var bytes = rating.Bytes.ToArray();
-        _gossip.Tell(new GossipCommands.Publish(Topics.ReputationOf(receipt.Payee), bytes));
+        _gossip.Tell(new GossipCommands.Publish(Topics.ReputationFor(receipt.Payee), bytes));
         _gossip.Tell(new GossipCommands.Publish(Topics.Reputation, bytes));
     }
 

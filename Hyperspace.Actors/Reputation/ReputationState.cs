@@ -85,7 +85,7 @@ internal sealed class ReputationState
     /// Returns the event for a finished call, or null if this peer called itself. The receipt is omitted unless it matches the payment's parties, amount and
     /// time.
     /// </summary>
-    public CallRecorded? Decide(ReputationCommands.Called command, DateTimeOffset now)
+    public CallRecorded? Decide(ReputationCommands.CallCompleted command, DateTimeOffset now)
     {
         var receipt = command.Paid?.Receipt is { } bytes ? Ratings.ReadReceipt(bytes, out _) : null;
         var isOurs =
@@ -106,7 +106,7 @@ internal sealed class ReputationState
     }
 
     /// <summary>Returns the events for a batch of finished calls. A receipt that occurs more than once in the batch counts only once.</summary>
-    public IReadOnlyList<CallRecorded> Decide(IEnumerable<ReputationCommands.Called> commands, DateTimeOffset now)
+    public IReadOnlyList<CallRecorded> Decide(IEnumerable<ReputationCommands.CallCompleted> commands, DateTimeOffset now)
     {
         var (state, calls) = (this, new List<CallRecorded>());
         foreach (var command in commands)
@@ -269,8 +269,8 @@ internal sealed class ReputationState
     {
         var amount = receipt.Content.AmountMicro;
         return receipt.Content.Currency == paid.Cost.Currency.ToString()
-            && Ratings.IsOf(receipt, paid.Since, now)
-            && (amount == paid.Cost.MicroUnits || (paid.InParts && amount < paid.Cost.MicroUnits));
+            && Ratings.IsOf(receipt, paid.StartedAt, now)
+            && (amount == paid.Cost.MicroUnits || (paid.IsStream && amount < paid.Cost.MicroUnits));
     }
 
     private PeerExperience Rated(PeerExperience ratee, string rater, RatingEntry entry, DateTimeOffset at) =>

@@ -32,7 +32,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private readonly SessionOptions _options;
     private readonly TimeProvider _time;
     private readonly IReadOnlyActorRegistry _registry;
-    private readonly List<(IActorRef ReplyTo, SessionCommands.Recall Recall)> _waiting = [];
+    private readonly List<(IActorRef ReplyTo, SessionCommands.LookUpIdempotencyKey Recall)> _waiting = [];
 
     // A snapshot contains the whole trace, so the next snapshot waits for as many events as the trace has steps.
     private readonly SnapshotPace _pace;
@@ -93,7 +93,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return;
         }
 
-        if (command is SessionCommands.Recall recall && _state is not null)
+        if (command is SessionCommands.LookUpIdempotencyKey recall && _state is not null)
         {
             Recall(recall);
             return;
@@ -174,7 +174,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             PersistAllFor(ActorRefs.Nobody, _unwritten.Values.ToArray<ISessionEvent>(), OnWritten, () => SaveSnapshot(_state));
     }
 
-    private void Recall(SessionCommands.Recall recall)
+    private void Recall(SessionCommands.LookUpIdempotencyKey recall)
     {
         if (_state!.Find(recall) is { } answer)
         {

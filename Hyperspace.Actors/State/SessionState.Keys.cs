@@ -40,12 +40,12 @@ internal sealed partial record SessionState
         };
 
     /// <summary>Returns the reply to a recall, or null if the recall must wait for an in-flight operation.</summary>
-    public object? Find(SessionCommands.Recall recall)
+    public object? Find(SessionCommands.LookUpIdempotencyKey recall)
     {
         if (!Keyed.TryGetValue(recall.IdempotencyKey, out var known))
         {
             var nothing = Amount.Zero(Begun.Max.Currency);
-            return new Recalled(Begun.Id, null, nothing, nothing, null, null);
+            return new IdempotencyLookupResult(Begun.Id, null, nothing, nothing, null, null);
         }
 
         if ((known.Reserved.Operation, known.Reserved.InputHash) != (recall.Operation, recall.InputHash))
@@ -58,11 +58,11 @@ internal sealed partial record SessionState
 
         var reserved = known.Reserved;
         return known.Step is { } step
-            ? new Recalled(Begun.Id, reserved.ReservationId, reserved.Amount, Trace[step].Cost, reserved.ChannelKey, known.Answer)
+            ? new IdempotencyLookupResult(Begun.Id, reserved.ReservationId, reserved.Amount, Trace[step].Cost, reserved.ChannelKey, known.Answer)
             : null;
     }
 
-    private SessionDecision DecideRestore(SessionCommands.Restore restore)
+    private SessionDecision DecideRestore(SessionCommands.RestoreResult restore)
     {
         if (!Keyed.TryGetValue(restore.IdempotencyKey, out var known) || known.Step is not { } at)
         {
@@ -76,7 +76,7 @@ internal sealed partial record SessionState
 
         var lost = Trace[at];
         var step = SessionLimits.Fit(restore.Step, SessionLimits.TraceTextBytes - TraceTextBytes + SessionLimits.TextBytes(lost)) with { Cost = lost.Cost };
-        return SessionDecision.Of(new SessionEvents.Restored(restore.IdempotencyKey, step, Fit(restore.Answer)!));
+        return SessionDecision.Of(new SessionEvents.Restored(restore.IdempotencyKey, step, Fit(restore.Result)!));
     }
 
     private SessionState Restore(SessionEvents.Restored restored)

@@ -70,7 +70,7 @@ internal sealed partial record SessionState
             (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.Own(reserve.Amount) }, policy, now),
             (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.Own(commit.Cost) }),
             (_, SessionCommands.Release release) => state.DecideRelease(release),
-            (_, SessionCommands.Restore restore) => state.DecideRestore(restore),
+            (_, SessionCommands.RestoreResult restore) => state.DecideRestore(restore),
             (_, SessionCommands.End end) => state.DecideEnd(end, now),
             _ => SessionDecision.Nothing,
         };
@@ -222,7 +222,7 @@ internal sealed partial record SessionState
                 new SessionEvents.Committed(commit.ReservationId, Fit(commit.Step, commit.Cost))
                 {
                     MayBeRefunded = commit.MayBeRefunded && open.ChannelKey is not null,
-                    Answer = open.IdempotencyKey is null ? null : Fit(commit.Answer),
+                    Answer = open.IdempotencyKey is null ? null : Fit(commit.Result),
                 }
             );
     }

@@ -35,7 +35,7 @@ internal static class TaskRecording
                     progressOf(step.Step.Id)
                 )
                 {
-                    Part = step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? StepCalls.PartOf(state.Begun.Id, step.Step.Id, step.Attempt) : null,
+                    Subtask = step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? StepCalls.PartOf(state.Begun.Id, step.Step.Id, step.Attempt) : null,
                 }),
             ]
         );

@@ -24,7 +24,7 @@ internal static class TaskRules
     {
         if (request.TaskType is { } taskType && !TaskTypes.IsTaskType(taskType))
         {
-            return TaskTypes.Refuse();
+            return TaskTypes.CreateRefusal();
         }
 
         if (request.Timeout <= TimeSpan.Zero || request.Timeout > TaskLimits.LongestTask)
@@ -56,7 +56,7 @@ internal static class TaskRules
         }
 
         return path.Count >= TaskLimits.Levels ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum nesting depth of {TaskLimits.Levels} levels.")
-            : request.Lineage.MaxTasks < 1 ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum of {TaskLineage.TreeTasks} subtasks in total.")
+            : request.Lineage.MaxTasks < 1 ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum of {TaskLineage.MaxTreeTasks} subtasks in total.")
             : TaskState.PlanOf(request, request.Budget!.Value.Currency).Refusal;
     }
 }

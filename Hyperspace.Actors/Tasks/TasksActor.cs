@@ -50,7 +50,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
                 );
         });
         Receive<TaskCommands.List>(list.Forward);
-        Receive<CheckPart>(list.Forward);
+        Receive<HealthProbe>(list.Forward);
         Receive<TaskListMessages.ResumeAll>(list.Tell);
     }
 

@@ -42,8 +42,8 @@ internal sealed class ToolRegistryActor : JournaledActor
         Command<ToolCommands.Register>(command => IfPublished(() => Register(command)));
         Command<ToolCommands.Unregister>(command => PersistAndReply(_state.Decide(command with { Name = NameOf(command.Name) }), Registered));
         Command<ToolCommands.SetPrice>(command => PersistAndReply(_state.Decide(command with { Name = NameOf(command.Name) }), Registered));
-        Command<ToolCommands.Describe>(command => IfPublished(() => PersistAndReply(_state.Decide(command), Registered)));
-        Command<ToolCommands.Withdraw>(command => PersistAndReply(_state.Decide(command), Registered));
+        Command<ToolCommands.RegisterCapability>(command => IfPublished(() => PersistAndReply(_state.Decide(command), Registered)));
+        Command<ToolCommands.UnregisterCapability>(command => PersistAndReply(_state.Decide(command), Registered));
         Command<ToolCommands.List>(_ => Sender.Tell(List()));
         Command<ToolCommands.CheckMcpServers>(_ => CheckServersAsync(_state.Servers.Select(s => (s.Key, s.Value.Prefix)).ToList()).PipeTo(Sender));
 
@@ -205,7 +205,7 @@ internal sealed class ToolRegistryActor : JournaledActor
         switch (happened)
         {
             case ToolAdded { Tool.Definition: var tool }:
-                Log.Info("Registered tool {0}, which costs {1}", tool.Name, tool.Price.IsZero ? "nothing" : ToolPrice.Of(tool).ToString());
+                Log.Info("Registered tool {0}, which costs {1}", tool.Name, tool.Price.IsZero ? "nothing" : ToolPrice.From(tool).ToString());
                 break;
             case ToolRemoved removed:
                 Log.Info("Unregistered tool {0}", removed.Name);

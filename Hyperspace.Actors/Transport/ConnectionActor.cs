@@ -26,7 +26,7 @@ internal sealed class ConnectionActor : HandlerActor
     public ConnectionActor(ISwitch network)
     {
         _network = network;
-        Receive<CheckPart>(_ => Sender.Tell(new PartChecked()));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<ConnectionCommands.Dial>(Dial);
         Receive<ConnectionCommands.Close>(Close);
         Receive<ConnectionCommands.List>(_ => Sender.Tell(new Connections(Describe(_observer.Peers))));
@@ -76,7 +76,7 @@ internal sealed class ConnectionActor : HandlerActor
         {
             try
             {
-                return new Dialled((await _network.DialAsync(address, stop).ConfigureAwait(false)).ToString());
+                return new Dialed((await _network.DialAsync(address, stop).ConfigureAwait(false)).ToString());
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {

@@ -25,7 +25,7 @@ internal sealed class DhtActor : HandlerActor
     public DhtActor(IContentRouting routing)
     {
         _routing = routing;
-        Receive<CheckPart>(_ => Sender.Tell(new PartChecked()));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<DhtCommands.FindPeer>(FindPeer);
         Receive<DhtCommands.FindProviders>(m =>
             Query(

@@ -27,7 +27,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
     {
         _pubSub = pubSub;
         _logger = loggers.CreateLogger<GossipActor>();
-        Receive<CheckPart>(_ => Sender.Tell(new PartChecked()));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<GossipCommands.Publish>(Publish);
         Receive<GossipCommands.Subscribe>(Subscribe);
         Receive<GossipCommands.Unsubscribe>(m => Leave(m.Topic, Sender));
@@ -109,7 +109,7 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
             Context.Watch(Sender);
         }
 
-        if (command.WithOwn)
+        if (command.IncludeLocal)
         {
             subscription.WithOwn.Add(Sender);
         }

@@ -35,7 +35,7 @@ internal abstract partial class Guardian : HandlerActor, IWithTimers
                 Gone(m.ActorRef);
             }
         });
-        Receive<CheckPart>(Pass);
+        Receive<HealthProbe>(Pass);
         Receive<Renew>(_ =>
         {
             Start();

@@ -24,7 +24,7 @@ public static class MatrixCommands
     public sealed record Search(string Query, IReadOnlyList<string> Types, int Limit);
 
     /// <summary>
-    /// Persists a vote on a search result and gossips it to all peers. Replies with <see cref="MatrixVoteTaken"/> or a <see cref="Refusal"/>.
+    /// Persists a vote on a search result and gossips it to all peers. Replies with <see cref="MatrixVoteRecorded"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Id">The capability ID.</param>
     /// <param name="Query">The search query that produced the result.</param>
@@ -55,4 +55,4 @@ public sealed record MatrixHits(IReadOnlyList<MatrixHit> Hits);
 
 /// <summary>Confirms that a vote was persisted and is being published.</summary>
 /// <param name="Outcomes">The number of outcomes (votes and runs) that this peer has recorded for the capability.</param>
-public sealed record MatrixVoteTaken(ulong Outcomes);
+public sealed record MatrixVoteRecorded(ulong Outcomes);

@@ -68,7 +68,7 @@ public static class MemoryCommands
     /// <param name="Author">The author's peer ID.</param>
     /// <param name="Bytes">The number of bytes to add to the author's quota.</param>
     /// <param name="Until">The time at which the grant expires.</param>
-    public sealed record Grant(string Author, long Bytes, DateTimeOffset Until);
+    public sealed record GrantQuota(string Author, long Bytes, DateTimeOffset Until);
 
     /// <summary>Gets the encryption key for private notes. Replies with <see cref="MemoryKey"/>.</summary>
     public sealed record GetKey;
@@ -92,9 +92,9 @@ public enum MemoryScopes
 
 /// <summary>Confirms that a note was stored.</summary>
 /// <param name="Id">The note ID.</param>
-/// <param name="Copies">The number of peers that have written the note to disk, including this peer.</param>
+/// <param name="ReplicaCount">The number of peers that have written the note to disk, including this peer.</param>
 /// <param name="Refusal">The reason that a replica peer rejected the note, or null if no peer rejected it.</param>
-public sealed record MemoryStored(string Id, int Copies, string? Refusal = null);
+public sealed record MemoryStored(string Id, int ReplicaCount, string? Refusal = null);
 
 /// <summary>A note in the distributed memory.</summary>
 /// <param name="Id">The note ID.</param>
@@ -142,8 +142,8 @@ public sealed record MemoryKey(string Key)
 }
 
 /// <summary>Statistics about this peer's part of the distributed memory.</summary>
-/// <param name="Own">The number of notes that this peer wrote.</param>
-/// <param name="Held">The number of records that this peer stores for the network, including its own.</param>
+/// <param name="LocalNotes">The number of notes that this peer wrote.</param>
+/// <param name="StoredRecords">The number of records that this peer stores for the network, including its own.</param>
 /// <param name="Vnodes">The number of vnodes that this peer stores.</param>
-/// <param name="Holders">The number of known peers that store vnodes.</param>
-public sealed record MemoryStatus(int Own, int Held, int Vnodes, int Holders);
+/// <param name="ReplicaPeers">The number of known peers that store vnodes.</param>
+public sealed record MemoryStatus(int LocalNotes, int StoredRecords, int Vnodes, int ReplicaPeers);

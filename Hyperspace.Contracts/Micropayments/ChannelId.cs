@@ -8,7 +8,7 @@ namespace Hyperspace.Contracts.Micropayments;
 public readonly record struct ChannelId(string Value)
 {
     /// <summary>Converts a string to a channel ID. Returns null if the string is null.</summary>
-    public static ChannelId? Of(string? text) => text is null ? null : new ChannelId(text);
+    public static ChannelId? FromNullable(string? text) => text is null ? null : new ChannelId(text);
 
     /// <inheritdoc/>
     public override string ToString() => Value;

@@ -17,12 +17,12 @@ public readonly record struct ChannelKey
     private ChannelKey(string text) => _text = text;
 
     /// <summary>The payee's peer ID.</summary>
-    public string PayeePeerId => _text[..Colon];
+    public string PayeePeerId => _text[..SeparatorIndex];
 
     /// <summary>The channel's currency. Defaults to USDC if the key in a journal has no currency.</summary>
-    public Currency Currency => Colon < _text.Length && Currency.TryParse(_text[(Colon + 1)..], out var currency) ? currency.Value : Currency.Usdc;
+    public Currency Currency => SeparatorIndex < _text.Length && Currency.TryParse(_text[(SeparatorIndex + 1)..], out var currency) ? currency.Value : Currency.Usdc;
 
-    private int Colon => _text.LastIndexOf(':') is >= 0 and var colon ? colon : _text.Length;
+    private int SeparatorIndex => _text.LastIndexOf(':') is >= 0 and var colon ? colon : _text.Length;
 
     /// <summary>Creates a key from the string form used in journals.</summary>
     public static ChannelKey Parse(string text) => new(text);

@@ -26,7 +26,7 @@ public static class PayerChannelCommands
     /// <param name="PayeeBinding">Proof that the wallet in the terms belongs to the payee.</param>
     /// <param name="SessionId">The session that pays, if any. The ledger attributes the payment to this session.</param>
     /// <param name="Memo">A description of the payment, with at most 256 characters.</param>
-    /// <param name="Streams">
+    /// <param name="IsStream">
     /// Whether the payment is for a stream. A stream payment can be increased with <see cref="MeteringCommands.Raise"/>, and ends with
     /// <see cref="MeteringCommands.EndStream"/>.
     /// </param>
@@ -38,14 +38,14 @@ public static class PayerChannelCommands
         IdentityBinding PayeeBinding,
         SessionId? SessionId = null,
         string? Memo = null,
-        bool Streams = false
+        bool IsStream = false
     ) : IPayerChannelMessage
     {
         /// <summary>
         /// Whether to pay only from the existing deposit, without drawing more credit. A payment that exceeds the deposit is then rejected with
         /// PAYMENT_OVER_DEPOSIT.
         /// </summary>
-        public bool FromDeposit { get; init; }
+        public bool IsDepositOnly { get; init; }
     }
 
     /// <summary>
@@ -79,7 +79,7 @@ public static class PayerChannelCommands
         /// <summary>
         /// The expected current deposit, in micro-units. The command fails with CONFLICT if the deposit differs or another top-up is in progress.
         /// </summary>
-        public ulong? FromMicro { get; init; }
+        public ulong? ExpectedDepositMicro { get; init; }
     }
 
     /// <summary>
@@ -119,7 +119,7 @@ public static class PayerChannelCommands
     /// Gets the existing voucher of a paid or in-flight request, so that the caller can request the result from the payee again. No new voucher is signed.
     /// Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
     /// </summary>
-    public sealed record Repeat(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage;
+    public sealed record GetVoucher(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage;
 
     /// <summary>Gets the state of the channel. Replies with <see cref="PayerChannelView"/>.</summary>
     public sealed record Get(ChannelKey ChannelKey) : IPayerChannelMessage;
@@ -208,7 +208,7 @@ public static class ChannelListCommands
     /// <summary>
     /// Adds a payer channel to the persistent list before this peer pays over it. Replies with <see cref="ChannelListed"/> or a <see cref="Refusal"/>.
     /// </summary>
-    public sealed record ListPayer(ChannelKey ChannelKey);
+    public sealed record AddPayer(ChannelKey ChannelKey);
 
     /// <summary>
     /// Admits an incoming channel or top-up if the payer's credit-backed deposits stay within the credit limit in total. The command is persisted and
@@ -223,7 +223,7 @@ public static class ChannelListCommands
     public sealed record ReleasePayee(ChannelId ChannelId, ulong OwedMicro);
 
     /// <summary>Gets the channels over which a payer pays this peer, open channels first. Replies with <see cref="ChannelsOfPayer"/>.</summary>
-    public sealed record GetOfPayer(string PayerPeerId, Currency Currency);
+    public sealed record GetByPayer(string PayerPeerId, Currency Currency);
 
     /// <summary>
     /// Requests a refund from the payer's small daily allowance. Sent when a call fails and the payer's payments for served calls do not cover the refund.

@@ -113,19 +113,19 @@ public static class ChargeCommands
 /// <summary>Confirms that a request is paid.</summary>
 /// <param name="PayerKey">The key of the payer.</param>
 /// <param name="PaymentId">The ID of the payment that covers the request. For a retry with the same idempotency key, this is the original payment.</param>
-/// <param name="Repeated">Whether the request was already paid, in which case it was not charged again.</param>
+/// <param name="IsDuplicate">Whether the request was already paid, in which case it was not charged again.</param>
 /// <param name="WasServed">Whether the request was already served.</param>
-public sealed record ChargeAccepted(PayerKey PayerKey, string PaymentId, bool Repeated, bool WasServed)
+public sealed record ChargeAccepted(PayerKey PayerKey, string PaymentId, bool IsDuplicate, bool WasServed)
 {
     /// <summary>Whether the tool failed on an earlier attempt and the charge was waived.</summary>
-    public bool WasGivenBack { get; init; }
+    public bool WasRefunded { get; init; }
 }
 
 /// <summary>Reports whether a failed request was charged.</summary>
 /// <param name="PayerKey">The key of the payer.</param>
 /// <param name="PaymentId">The payment ID.</param>
-/// <param name="IsGivenBack">Whether the charge was waived. If false, the full price is charged because too many of the payer's calls have failed.</param>
-public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsGivenBack);
+/// <param name="IsRefunded">Whether the charge was waived. If false, the full price is charged because too many of the payer's calls have failed.</param>
+public sealed record ChargeEnded(PayerKey PayerKey, string PaymentId, bool IsRefunded);
 
 /// <summary>The totals of a payer's charges.</summary>
 /// <param name="PayerKey">The key of the payer.</param>
@@ -142,7 +142,7 @@ public static class ChargedPayerCommands
     /// Adds a payer to the persistent list before its authorizations are accepted. The charge actors of listed payers are activated at every startup. Replies
     /// with <see cref="ChargedPayerListed"/>.
     /// </summary>
-    public sealed record List(PayerKey PayerKey);
+    public sealed record Add(PayerKey PayerKey);
 
     /// <summary>Removes a payer that has no unsettled charges from the persistent list. Replies with <see cref="ChargedPayerListed"/>.</summary>
     public sealed record Remove(PayerKey PayerKey);

@@ -73,7 +73,7 @@ public enum FetchPayment
 /// <param name="Headers">The response headers, keyed by lowercase name. Repeated headers are joined with commas.</param>
 /// <param name="Body">The response body as text, or as base64 if the body is binary.</param>
 /// <param name="IsBase64">Whether the body is base64-encoded.</param>
-/// <param name="IsCut">Whether the body was truncated.</param>
+/// <param name="IsTruncated">Whether the body was truncated.</param>
 /// <param name="Payment">The payment status.</param>
 /// <param name="Receipt">The details of the paid, rejected or pending payment, or null if the request was free.</param>
 /// <param name="IdempotencyKey">The idempotency key of the call.</param>
@@ -83,7 +83,7 @@ public sealed record FetchResponse(
     IReadOnlyDictionary<string, string> Headers,
     string Body,
     bool IsBase64,
-    bool IsCut,
+    bool IsTruncated,
     FetchPayment Payment,
     FetchReceipt? Receipt,
     string IdempotencyKey,

@@ -163,7 +163,7 @@ public sealed record SettlementPair(
 );
 
 /// <summary>The settlements of this peer and of other peers.</summary>
-/// <param name="Own">This peer's settlements, newest first.</param>
-/// <param name="Heard">The verified settlements from other peers, newest first. These settlements do not affect any balance.</param>
+/// <param name="Local">This peer's settlements, newest first.</param>
+/// <param name="Received">The verified settlements from other peers, newest first. These settlements do not affect any balance.</param>
 /// <param name="Pairs">A comparison for each pair of peers that list each other as counterparties.</param>
-public sealed record LedgerSettlements(IReadOnlyList<SettlementView> Own, IReadOnlyList<SettlementView> Heard, IReadOnlyList<SettlementPair> Pairs);
+public sealed record LedgerSettlements(IReadOnlyList<SettlementView> Local, IReadOnlyList<SettlementView> Received, IReadOnlyList<SettlementPair> Pairs);

@@ -6,13 +6,13 @@ namespace Hyperspace.Contracts.Micropayments;
 public static class MeteringCommands
 {
     /// <summary>
-    /// Increases an in-flight stream payment by <paramref name="By"/>. Signs a voucher for the increase and persists it before the reply. Replies with
+    /// Increases an in-flight stream payment by <paramref name="Increment"/>. Signs a voucher for the increase and persists it before the reply. Replies with
     /// <see cref="VoucherSigned"/>, whose price is the total authorized for the stream, or with a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="RequestId">The request ID of the stream payment started by <see cref="PayerChannelCommands.Pay"/>.</param>
-    /// <param name="By">The amount to add.</param>
-    public sealed record Raise(ChannelKey ChannelKey, string RequestId, Amount By) : IPayerChannelMessage;
+    /// <param name="Increment">The amount to add.</param>
+    public sealed record Raise(ChannelKey ChannelKey, string RequestId, Amount Increment) : IPayerChannelMessage;
 
     /// <summary>
     /// Records the final cost of a stream. The unused part of the authorized amount becomes balance for later payments. Replies with
@@ -31,9 +31,9 @@ public static class MeteringCommands
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The payer's ID.</param>
     /// <param name="StreamId">The stream ID, which is the request ID of the call.</param>
-    /// <param name="From">The stream's total when it was last metered, or zero for the first command.</param>
+    /// <param name="PreviousTotal">The stream's total when it was last metered, or zero for the first command.</param>
     /// <param name="Total">The total cost of the stream so far.</param>
-    public sealed record Meter(ChannelId ChannelId, PayerId PayerId, string StreamId, Amount From, Amount Total) : IPayeeChannelMessage
+    public sealed record Meter(ChannelId ChannelId, PayerId PayerId, string StreamId, Amount PreviousTotal, Amount Total) : IPayeeChannelMessage
     {
         /// <summary>The streaming tool, or null if unknown.</summary>
         public string? Tool { get; init; }

@@ -24,8 +24,8 @@ public static class PayeeChannelCommands
     /// <param name="PayerPeerId">The ID of the payer that requests the channel.</param>
     /// <param name="Terms">The terms from which the channel ID is derived.</param>
     /// <param name="PayerBinding">Proof that the payer address in the terms belongs to the requesting peer.</param>
-    /// <param name="Funded">Whether the escrow must hold the deposit. If false, the channel may be backed by credit.</param>
-    public sealed record Open(ChannelId ChannelId, PayerId PayerPeerId, ChannelTerms Terms, IdentityBinding PayerBinding, bool Funded = false)
+    /// <param name="RequiresEscrow">Whether the escrow must hold the deposit. If false, the channel may be backed by credit.</param>
+    public sealed record Open(ChannelId ChannelId, PayerId PayerPeerId, ChannelTerms Terms, IdentityBinding PayerBinding, bool RequiresEscrow = false)
         : IPayeeChannelMessage;
 
     /// <summary>
@@ -43,7 +43,7 @@ public static class PayeeChannelCommands
         : IPayeeChannelMessage
     {
         /// <summary>Whether the payment is for one tool run, whose outcome is reported later with <see cref="Delivered"/> or <see cref="Refund"/>.</summary>
-        public bool ForRun { get; init; }
+        public bool IsForToolRun { get; init; }
 
         /// <summary>The tool that the voucher pays for, or null if the payment is not for a tool.</summary>
         public string? Tool { get; init; }
@@ -53,7 +53,7 @@ public static class PayeeChannelCommands
     /// Verifies a voucher that is not tied to a request, and adds it to the balance. A voucher that does not exceed the accepted amount has no effect but is
     /// still acknowledged. Replies like <see cref="Accept"/>.
     /// </summary>
-    public sealed record Take(ChannelId ChannelId, PayerId PayerId, Voucher Voucher) : IPayeeChannelMessage;
+    public sealed record AddToBalance(ChannelId ChannelId, PayerId PayerId, Voucher Voucher) : IPayeeChannelMessage;
 
     /// <summary>
     /// Deducts an amount from the balance (accepted − spent) and persists it before the reply. Deliver only after the reply. A retry with the same request ID
@@ -166,15 +166,15 @@ public enum ChannelPhase
 /// <param name="RequestId">The ID of the request that the voucher pays for.</param>
 /// <param name="Accepted">The highest accepted cumulative amount.</param>
 /// <param name="Spent">The part of the accepted amount that has been spent on requests.</param>
-/// <param name="Repeated">Whether nothing was charged, because the same request was already accepted or the voucher did not exceed the accepted amount.</param>
+/// <param name="IsDuplicate">Whether nothing was charged, because the same request was already accepted or the voucher did not exceed the accepted amount.</param>
 /// <param name="WasDelivered">Whether the request was already served.</param>
-public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool Repeated, bool WasDelivered)
+public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool IsDuplicate, bool WasDelivered)
 {
     /// <summary>
     /// Whether the request was paid before the channel last recovered from its journal. If such a request is not currently running, it may have been served
     /// before a crash and must not be served again.
     /// </summary>
-    public bool IsFromBefore { get; init; }
+    public bool WasPaidBeforeRecovery { get; init; }
 }
 
 /// <summary>Confirms that the price of a failed request was refunded.</summary>
@@ -188,9 +188,9 @@ public sealed record CallRefunded(ChannelId ChannelId, string RequestId, Amount 
 /// <param name="ChannelId">The channel ID.</param>
 /// <param name="Code">A code from <see cref="ErrorCodes"/>.</param>
 /// <param name="Message">A message that describes the failure and how to resolve it.</param>
-/// <param name="Standing">The current state of the channel. Set only if the sender is the channel's payer.</param>
+/// <param name="Channel">The current state of the channel. Set only if the sender is the channel's payer.</param>
 /// <param name="Required">The required cumulative amount, if the voucher was insufficient.</param>
-public sealed record VoucherRefused(ChannelId ChannelId, string Code, string Message, PayeeChannelView? Standing, Amount? Required = null);
+public sealed record VoucherRefused(ChannelId ChannelId, string Code, string Message, PayeeChannelView? Channel, Amount? Required = null);
 
 /// <summary>A snapshot of the payee's side of a channel.</summary>
 public sealed record PayeeChannelView(

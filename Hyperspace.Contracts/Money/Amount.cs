@@ -44,14 +44,14 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
     /// <exception cref="OverflowException">The sum exceeds <see cref="MaxMicroUnits"/>.</exception>
     public static Amount operator +(Amount a, Amount b)
     {
-        var sum = checked(a.MicroUnits + b.Same(a).MicroUnits);
+        var sum = checked(a.MicroUnits + b.EnsureSameCurrency(a).MicroUnits);
         return sum <= MaxMicroUnits ? new Amount(sum, a.Currency) : throw new OverflowException("The sum exceeds the maximum amount.");
     }
 
     /// <summary>Subtracts one amount from another.</summary>
     /// <exception cref="InvalidOperationException">The currencies differ.</exception>
     /// <exception cref="OverflowException">The result would be negative.</exception>
-    public static Amount operator -(Amount a, Amount b) => new(checked(a.MicroUnits - b.Same(a).MicroUnits), a.Currency);
+    public static Amount operator -(Amount a, Amount b) => new(checked(a.MicroUnits - b.EnsureSameCurrency(a).MicroUnits), a.Currency);
 
     /// <summary>Compares two amounts in the same currency.</summary>
     public static bool operator <(Amount a, Amount b) => a.CompareTo(b) < 0;
@@ -66,7 +66,7 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
     public static bool operator >=(Amount a, Amount b) => a.CompareTo(b) >= 0;
 
     /// <inheritdoc/>
-    public int CompareTo(Amount other) => MicroUnits.CompareTo(other.Same(this).MicroUnits);
+    public int CompareTo(Amount other) => MicroUnits.CompareTo(other.EnsureSameCurrency(this).MicroUnits);
 
     /// <summary>Formats the exact value without trailing zeros, such as <c>0.003</c>.</summary>
     public string ToDecimalString() => ToDecimal().ToString("0.######", CultureInfo.InvariantCulture);
@@ -136,5 +136,5 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
         return decimals - (long)exponent > 6;
     }
 
-    private Amount Same(Amount other) => Currency == other.Currency ? this : throw new InvalidOperationException($"Cannot combine amounts in different currencies: {Currency} and {other.Currency}.");
+    private Amount EnsureSameCurrency(Amount other) => Currency == other.Currency ? this : throw new InvalidOperationException($"Cannot combine amounts in different currencies: {Currency} and {other.Currency}.");
 }

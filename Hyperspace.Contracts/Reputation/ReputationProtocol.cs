@@ -67,7 +67,7 @@ public static class ReputationCommands
     /// <param name="Ok">Whether the provider returned a result.</param>
     /// <param name="Paid">The payment details, or null if the call was not paid.</param>
     /// <param name="SessionId">The session of the call, or null if the call had no session.</param>
-    public sealed record Called(string PeerId, bool Ok, PaidCall? Paid = null, SessionId? SessionId = null);
+    public sealed record CallCompleted(string PeerId, bool Ok, PaidCall? Paid = null, SessionId? SessionId = null);
 
     /// <summary>
     /// Records the agent's rating of a peer, of the peers paid in a session, or of the payee of a request. Set exactly one of the three IDs. The rating has
@@ -88,10 +88,10 @@ public static class ReputationCommands
 
 /// <summary>The payer's local record of a payment. This record prevents the payee from making the payment appear smaller or older.</summary>
 /// <param name="Cost">The amount paid.</param>
-/// <param name="Since">The time at which the call started.</param>
+/// <param name="StartedAt">The time at which the call started.</param>
 /// <param name="Receipt">The provider's signed envelope that contains a <c>ServiceReceipt</c>, or null if no receipt was received.</param>
-/// <param name="InParts">Whether the call was a stream. Stream receipts arrive incrementally, so the last receipt may cover less than the final amount.</param>
-public sealed record PaidCall(Amount Cost, DateTimeOffset Since, byte[]? Receipt = null, bool InParts = false);
+/// <param name="IsStream">Whether the call was a stream. Stream receipts arrive incrementally, so the last receipt may cover less than the final amount.</param>
+public sealed record PaidCall(Amount Cost, DateTimeOffset StartedAt, byte[]? Receipt = null, bool IsStream = false);
 
 /// <summary>Confirms that a rating was persisted.</summary>
 /// <param name="Peers">The IDs of the rated peers.</param>

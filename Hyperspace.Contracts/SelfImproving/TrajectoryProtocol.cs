@@ -156,7 +156,7 @@ public sealed record CurriculumGoal(string Goal, string Input, double SuccessRat
     /// The ID of the goal's newest failed run that has no successful repair, or null if there is no such run. Use this ID as
     /// <see cref="TrajectoryCommands.Record.Repairs"/>.
     /// </summary>
-    public string? Failed { get; init; }
+    public string? FailedTrajectoryId { get; init; }
 }
 
 /// <summary>The recommended goals to practice next, most valuable first.</summary>

@@ -5,7 +5,7 @@ namespace Hyperspace.Contracts.State;
 public readonly record struct SessionId(string Value)
 {
     /// <summary>Converts a string to a session ID. Returns null if the string is null.</summary>
-    public static SessionId? Of(string? text) => text is null ? null : new SessionId(text);
+    public static SessionId? FromNullable(string? text) => text is null ? null : new SessionId(text);
 
     /// <inheritdoc/>
     public override string ToString() => Value;

@@ -39,16 +39,16 @@ public static class SessionCommands
     {
         /// <summary>
         /// The caller's idempotency key for the operation. The command fails with CONFLICT if an open or completed reservation already uses the key. See
-        /// <see cref="Recall"/>.
+        /// <see cref="LookUpIdempotencyKey"/>.
         /// </summary>
         public string? IdempotencyKey { get; init; }
     }
 
     /// <summary>
-    /// Looks up the operation that used an idempotency key. Replies with <see cref="Recalled"/>, waiting first if the operation is in flight. Fails with
+    /// Looks up the operation that used an idempotency key. Replies with <see cref="IdempotencyLookupResult"/>, waiting first if the operation is in flight. Fails with
     /// CONFLICT if the key was used for a different operation or input.
     /// </summary>
-    public sealed record Recall(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ISessionMessage;
+    public sealed record LookUpIdempotencyKey(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ISessionMessage;
 
     /// <summary>
     /// Commits a reservation (phase two) and charges <paramref name="Cost"/>, which cannot exceed the reserved amount. This command is idempotent. Replies with
@@ -63,9 +63,9 @@ public static class SessionCommands
         public bool MayBeRefunded { get; init; }
 
         /// <summary>
-        /// The result of the operation, or null if the result was lost. The result is stored for <see cref="Recall"/> unless it is too large.
+        /// The result of the operation, or null if the result was lost. The result is stored for <see cref="LookUpIdempotencyKey"/> unless it is too large.
         /// </summary>
-        public KeptAnswer? Answer { get; init; }
+        public KeptAnswer? Result { get; init; }
     }
 
     /// <summary>Releases a reservation without charging it (phase two). This command is idempotent. Replies with <see cref="SessionView"/>.</summary>
@@ -88,10 +88,10 @@ public static class SessionCommands
     public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
 
     /// <summary>
-    /// Stores the recovered result of a completed operation for <see cref="Recall"/>, and replaces the operation's trace step except for its cost. Has no
+    /// Stores the recovered result of a completed operation for <see cref="LookUpIdempotencyKey"/>, and replaces the operation's trace step except for its cost. Has no
     /// effect if the result is already known. Replies with <see cref="SessionView"/>.
     /// </summary>
-    public sealed record Restore(SessionId SessionId, string IdempotencyKey, TraceStep Step, KeptAnswer Answer) : ISessionMessage;
+    public sealed record RestoreResult(SessionId SessionId, string IdempotencyKey, TraceStep Step, KeptAnswer Result) : ISessionMessage;
 
     /// <summary>
     /// Checks whether the session currently allows an operation with the given cost, without changing any state. Replies with <see cref="GuardVerdict"/>.
@@ -117,10 +117,10 @@ public sealed record Reserved(SessionId SessionId, string ReservationId, Amount 
 /// <param name="Amount">The amount that was reserved.</param>
 /// <param name="Cost">The cost of the operation.</param>
 /// <param name="ChannelKey">The key of the payer channel for which the amount was reserved.</param>
-/// <param name="Answer">
+/// <param name="Result">
 /// The stored result, or null if the result was lost. A result without an outcome means that the operation completed but its output was too large to store.
 /// </param>
-public sealed record Recalled(SessionId SessionId, string? ReservationId, Amount Amount, Amount Cost, string? ChannelKey, KeptAnswer? Answer);
+public sealed record IdempotencyLookupResult(SessionId SessionId, string? ReservationId, Amount Amount, Amount Cost, string? ChannelKey, KeptAnswer? Result);
 
 /// <summary>The guard's decision on whether a session allows an operation.</summary>
 /// <param name="Allowed">Whether the operation may proceed.</param>

@@ -68,10 +68,10 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
 public sealed record TaskLineage(IReadOnlyList<string> Path, int MaxTasks, bool IsPrivate = false)
 {
     /// <summary>The maximum number of tasks in a task tree.</summary>
-    public const int TreeTasks = 256;
+    public const int MaxTreeTasks = 256;
 
     /// <summary>The lineage of a root task.</summary>
-    public static TaskLineage None { get; } = new([], TreeTasks);
+    public static TaskLineage None { get; } = new([], MaxTreeTasks);
 }
 
 /// <summary>Commands for tasks. Each command receives <see cref="TaskView"/>, another documented reply, or a <see cref="Refusal"/>.</summary>
@@ -138,7 +138,7 @@ public sealed record TaskStepView(
 )
 {
     /// <summary>The ID of the subtask that runs the step's nested plan, or null if the step has no nested plan or has not started.</summary>
-    public TaskId? Part { get; init; }
+    public TaskId? Subtask { get; init; }
 }
 
 /// <summary>A snapshot of a task.</summary>

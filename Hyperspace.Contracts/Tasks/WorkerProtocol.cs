@@ -8,21 +8,21 @@ namespace Hyperspace.Contracts.Tasks;
 public static class WorkerCommands
 {
     /// <summary>
-    /// Registers the sender as a worker for a task type until the sender stops. Replies with <see cref="Serving"/> or a <see cref="Refusal"/>. A registered
+    /// Registers the sender as a worker for a task type until the sender stops. Replies with <see cref="WorkerRegistered"/> or a <see cref="Refusal"/>. A registered
     /// worker receives <see cref="TaskAssigned"/> and <see cref="TaskCanceled"/> messages.
     /// </summary>
     /// <param name="TaskType">The task type: 1 to 64 characters from <c>a–z 0–9 . _ -</c>, starting with a letter or digit.</param>
     /// <param name="Description">A description of the worker, written for other agents.</param>
     /// <param name="Price">The price per task.</param>
-    /// <param name="AtOnce">The maximum number of tasks that the worker runs concurrently.</param>
-    public sealed record Serve(string TaskType, string Description, Amount Price, int AtOnce)
+    /// <param name="MaxConcurrency">The maximum number of tasks that the worker runs concurrently.</param>
+    public sealed record Serve(string TaskType, string Description, Amount Price, int MaxConcurrency)
     {
         /// <inheritdoc cref="Tools.ToolCommands.Register.IsPriceOmitted"/>
         public bool IsPriceOmitted { get; init; }
     }
 
-    /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerFree"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record Ask(string TaskType);
+    /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerAvailable"/> or a <see cref="Refusal"/>.</summary>
+    public sealed record CheckAvailability(string TaskType);
 
     /// <summary>Assigns a task to a worker. Replies with <see cref="TaskDone"/> when the task ends, with no time limit.</summary>
     /// <param name="Peer">The caller's peer ID, as authenticated by its connection.</param>
@@ -40,10 +40,10 @@ public static class WorkerCommands
     /// <summary>Reports that the caller is no longer waiting for a task. No reply is sent.</summary>
     public sealed record Cancel(string Peer, string WorkId);
 
-    /// <summary>Reports a worker's progress on a task. Replies with <see cref="WorkNoted"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record Report(string WorkId, string Progress);
+    /// <summary>Reports a worker's progress on a task. Replies with <see cref="WorkAcknowledged"/> or a <see cref="Refusal"/>.</summary>
+    public sealed record ReportProgress(string WorkId, string Progress);
 
-    /// <summary>Reports that a worker completed or failed a task. Replies with <see cref="WorkNoted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Reports that a worker completed or failed a task. Replies with <see cref="WorkAcknowledged"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="WorkId">The ID of the assigned task.</param>
     /// <param name="Output">The output as JSON text.</param>
     /// <param name="Error">The error message, or null if the task succeeded.</param>
@@ -52,10 +52,10 @@ public static class WorkerCommands
 
 /// <summary>Confirms that the sender is registered as a worker.</summary>
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
-public sealed record Serving(ToolId ToolId);
+public sealed record WorkerRegistered(ToolId ToolId);
 
 /// <summary>Confirms that a worker for the task type is available.</summary>
-public sealed record WorkerFree(string TaskType);
+public sealed record WorkerAvailable(string TaskType);
 
 /// <summary>A task assigned to a worker agent.</summary>
 /// <param name="WorkId">The ID that the agent uses to report progress and results.</param>
@@ -78,4 +78,4 @@ public sealed record TaskCanceled(string WorkId);
 public sealed record TaskDone(string? Output, string? Error);
 
 /// <summary>Acknowledges a worker's progress report or result.</summary>
-public sealed record WorkNoted(string WorkId);
+public sealed record WorkAcknowledged(string WorkId);

@@ -12,5 +12,5 @@ namespace Hyperspace.Contracts.Tools;
 public sealed record AnnouncedCard(string Sha256, string? Json)
 {
     /// <summary>Creates an announced card from its JSON text and computes the hash.</summary>
-    public static AnnouncedCard Of(string json) => new(Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(json))), json);
+    public static AnnouncedCard FromJson(string json) => new(Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(json))), json);
 }

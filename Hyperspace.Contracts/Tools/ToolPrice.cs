@@ -8,7 +8,7 @@ namespace Hyperspace.Contracts.Tools;
 public readonly record struct ToolPrice(Amount Amount, int PerTokens = 0)
 {
     /// <summary>Returns the price of a tool.</summary>
-    public static ToolPrice Of(ToolDefinition tool) => new(tool.Price, tool.PerTokens);
+    public static ToolPrice From(ToolDefinition tool) => new(tool.Price, tool.PerTokens);
 
     /// <summary>
     /// Returns whether this price does not exceed <paramref name="limit"/>. Stream prices are compared per token. A zero price is always within the limit. Any

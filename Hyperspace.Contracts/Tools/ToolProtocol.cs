@@ -30,7 +30,7 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
     /// from how the stream is batched. To price additional tokens, subtract two totals.
     /// </summary>
     /// <exception cref="OverflowException">The cost exceeds the maximum amount.</exception>
-    public Amount CostOf(long tokens)
+    public Amount GetCost(long tokens)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(tokens);
         var (whole, rest) = UInt128.DivRem((UInt128)tokens * Price.MicroUnits, (UInt128)(uint)Math.Max(1, PerTokens));
@@ -61,9 +61,9 @@ public sealed record McpServerList(IReadOnlyList<McpServerStatus> Servers);
 /// <summary>The status of a registered MCP server.</summary>
 /// <param name="Name">The server name, which is the prefix of its tools' names.</param>
 /// <param name="Problem">The reason that the server is unavailable, without secrets, or null if the server is available.</param>
-/// <param name="WantsCredentials">Whether the server rejected the configured credentials.</param>
+/// <param name="NeedsCredentials">Whether the server rejected the configured credentials.</param>
 /// <param name="StartingFor">The time since the server began starting, or null if it is not starting.</param>
-public sealed record McpServerStatus(string Name, string? Problem = null, bool WantsCredentials = false, TimeSpan? StartingFor = null);
+public sealed record McpServerStatus(string Name, string? Problem = null, bool NeedsCredentials = false, TimeSpan? StartingFor = null);
 
 /// <summary>Commands for the tool registry.</summary>
 public static class ToolCommands
@@ -155,12 +155,12 @@ public static class ToolCommands
     /// <param name="Name">The capability name, which follows the same rules as a tool name.</param>
     /// <param name="Description">A description of the capability, written for agents.</param>
     /// <param name="Tags">Lowercase tags for discovery.</param>
-    public sealed record Describe(string Type, string Name, string Description, IReadOnlyList<string> Tags);
+    public sealed record RegisterCapability(string Type, string Name, string Description, IReadOnlyList<string> Tags);
 
     /// <summary>
     /// Withdraws a skill or agent of this peer and persists the change. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.
     /// </summary>
-    public sealed record Withdraw(string Type, string Name);
+    public sealed record UnregisterCapability(string Type, string Name);
 
     /// <summary>Probes each registered MCP server for its current status. Replies with <see cref="McpServerList"/>.</summary>
     public sealed record CheckMcpServers;
@@ -300,7 +300,7 @@ public sealed record InvocationResult(bool Ok, string Content, string? Structure
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
 
     /// <summary>A sentence that describes the omitted part of the result, or null if the result is complete.</summary>
-    public string? LeftOut { get; init; }
+    public string? TruncationNote { get; init; }
 
     /// <summary>Whether the call was paid but its result never arrived. A retry with the same idempotency key may still retrieve the result.</summary>
     public bool IsLost { get; init; }

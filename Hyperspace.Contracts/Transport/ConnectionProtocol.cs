@@ -3,7 +3,7 @@ namespace Hyperspace.Contracts.Transport;
 /// <summary>Commands for the connection actor.</summary>
 public static class ConnectionCommands
 {
-    /// <summary>Dials a multiaddr, with or without a <c>/p2p/…</c> suffix. Replies with <see cref="Dialled"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Dials a multiaddr, with or without a <c>/p2p/…</c> suffix. Replies with <see cref="Dialed"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Dial(string Address);
 
     /// <summary>Closes all connections to a peer. Replies with <see cref="Closed"/> or a <see cref="Refusal"/>.</summary>
@@ -30,7 +30,7 @@ public static class ConnectionCommands
 public sealed record ConnectedPeer(string PeerId, IReadOnlyList<string> Addresses, IReadOnlyList<string> Protocols, string AgentVersion);
 
 /// <summary>Confirms that a connection to a peer is established.</summary>
-public sealed record Dialled(string PeerId);
+public sealed record Dialed(string PeerId);
 
 /// <summary>Confirms that all connections to a peer are closed.</summary>
 public sealed record Closed(string PeerId);

@@ -11,8 +11,8 @@ public static class GossipCommands
     /// <see cref="GossipSubscribed"/>.
     /// </summary>
     /// <param name="Topic">The topic name.</param>
-    /// <param name="WithOwn">Whether to also deliver messages that this peer publishes.</param>
-    public sealed record Subscribe(string Topic, bool WithOwn = false);
+    /// <param name="IncludeLocal">Whether to also deliver messages that this peer publishes.</param>
+    public sealed record Subscribe(string Topic, bool IncludeLocal = false);
 
     /// <summary>Unsubscribes the sender from a topic.</summary>
     public sealed record Unsubscribe(string Topic);

@@ -19,16 +19,16 @@ public class KnownNamesTests
     [InlineData("", null)]
     [InlineData("x", null)]
     [InlineData("headers", null)]
-    public void Nearest_known_name_is_suggested(string given, string? meant) => Assert.Equal(meant, KnownNames.Nearest(given, Known));
+    public void Nearest_known_name_is_suggested(string given, string? meant) => Assert.Equal(meant, NameSuggestions.FindClosest(given, Known));
 
     [Fact]
     public void Very_long_name_is_truncated()
     {
-        var said = KnownNames.Refuse([new string('x', 1_000_000)], Known, "parameter")!;
+        var said = NameSuggestions.Validate([new string('x', 1_000_000)], Known, "parameter")!;
         Assert.InRange(said.Length, 1, 300);
         Assert.EndsWith("Expected one of: toolId, params, sessionId, maxPrice, timeoutMs.", said, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Known_names_are_accepted() => Assert.Null(KnownNames.Refuse(["params", "toolId"], Known, "parameter"));
+    public void Known_names_are_accepted() => Assert.Null(NameSuggestions.Validate(["params", "toolId"], Known, "parameter"));
 }

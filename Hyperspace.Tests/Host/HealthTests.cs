@@ -81,11 +81,11 @@ public sealed class HealthTests : PatientTestKit, IAsyncLifetime
             Interlocked.Increment(ref asked);
             return name switch
             {
-                "tools" => new PartChecked("Two servers are lost."),
+                "tools" => new HealthProbeResult("Two servers are lost."),
                 "ledger" => new Refusal(ErrorCodes.JournalFailed, "It starts anew."),
                 "matrix" => null,
                 "sessions" => new Refusal(ErrorCodes.SessionNotFound, "There is none."),
-                _ => new PartChecked(),
+                _ => new HealthProbeResult(),
             };
         }
 

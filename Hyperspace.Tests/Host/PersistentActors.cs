@@ -40,7 +40,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
     public IReadOnlyDictionary<string, Func<int, Task<object>>> Writes =>
         new Dictionary<string, Func<int, Task<object>>>
         {
-            ["a tool"] = n => AskAsync<ActorKeys.Tools>(new ToolCommands.Describe("skill", $"skill-{n}", "Does something.", [])),
+            ["a tool"] = n => AskAsync<ActorKeys.Tools>(new ToolCommands.RegisterCapability("skill", $"skill-{n}", "Does something.", [])),
             ["a rating"] = n => AskAsync<ActorKeys.Reputation>(new ReputationCommands.Rate(Payee, null, null, n % 2 == 0 ? 1 : -1)),
             ["a task"] = n => AskAsync<ActorKeys.Tasks>(new TaskCommands.Run(new TaskId($"task-{n}"), Task)),
             ["the end of a task"] = n => AskAsync<ActorKeys.Tasks>(new TaskCommands.Cancel(new TaskId($"waiting-{n}"))),
@@ -53,9 +53,9 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["a payment"] = n => AskAsync<ActorKeys.PayerChannels>(Pay($"payment-{n}")),
             ["a voucher"] = n => AskAsync<ActorKeys.PayeeChannels>(Voucher(n)),
             ["a round"] = _ => AskAsync<ActorKeys.Ledger>(new LedgerCommands.CloseRound()),
-            ["a channel"] = n => AskAsync<ActorKeys.Channels>(new ChannelListCommands.ListPayer(new ChannelKey(Payee, Currency.Parse($"C{n}")))),
+            ["a channel"] = n => AskAsync<ActorKeys.Channels>(new ChannelListCommands.AddPayer(new ChannelKey(Payee, Currency.Parse($"C{n}")))),
             ["a charge"] = n => AskAsync<ActorKeys.Charges>(Charge(n)),
-            ["a payer of charges"] = n => AskAsync<ActorKeys.ChargedPayers>(new ChargedPayerCommands.List(new PayerKey($"payer-{n}"))),
+            ["a payer of charges"] = n => AskAsync<ActorKeys.ChargedPayers>(new ChargedPayerCommands.Add(new PayerKey($"payer-{n}"))),
             ["a paid fetch"] = n => AskAsync<ActorKeys.Fetches>(new FetchRecord(Authorized(n))),
             ["a transaction"] = n =>
                 AskAsync<ActorKeys.Chain>(new ChainCommands.Submit($"intent-{n}", options.Chains[0].ChainId, "0x" + new string('1', 40), "0x")),
@@ -96,7 +96,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
         var writer = system.ActorOf(Props.Create(() => new JournalWriter("payer-channel-" + key)));
         Assert.Equal("written", await writer.Ask<string>(new object[] { proposed!, new PayerChannelEvents.Confirmed() }, Timeout));
         await writer.GracefulStop(Timeout);
-        Assert.IsType<ChannelListed>(await AskAsync<ActorKeys.Channels>(new ChannelListCommands.ListPayer(key)));
+        Assert.IsType<ChannelListed>(await AskAsync<ActorKeys.Channels>(new ChannelListCommands.AddPayer(key)));
         return ChannelIds.ToId(ChannelIds.Of(proposed!.Terms));
     }
 

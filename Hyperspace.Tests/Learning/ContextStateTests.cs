@@ -228,7 +228,7 @@ public class ContextStateTests
         Assert.Equal(0, TokenCounter.Count(""));
     }
 
-    private static RunOrigin Of(string? contextId, string? sessionId = null) => new(contextId, SessionId.Of(sessionId));
+    private static RunOrigin Of(string? contextId, string? sessionId = null) => new(contextId, SessionId.FromNullable(sessionId));
 
     private static KeptTrajectory OfSession(string session, string input) =>
         Runs.Kept(

@@ -22,10 +22,10 @@ public class MatrixActorTests
         await using var bob = await mesh.JoinAsync(2);
         Offer(alice, bob);
         Assert.Equal(Paper.Id, (await alice.SearchAsync(Query))[0].Capability.Id);
-        Assert.Equal(new MatrixVoteTaken(1), await alice.Ask<object>(new MatrixCommands.Feedback(Paper.Id, Query, -1)));
+        Assert.Equal(new MatrixVoteRecorded(1), await alice.Ask<object>(new MatrixCommands.Feedback(Paper.Id, Query, -1)));
         for (ulong i = 1; i <= 3; i++)
         {
-            Assert.Equal(new MatrixVoteTaken(i), await alice.Ask<object>(new MatrixCommands.Feedback(Sky.Id, Query, 1)));
+            Assert.Equal(new MatrixVoteRecorded(i), await alice.Ask<object>(new MatrixCommands.Feedback(Sky.Id, Query, 1)));
         }
 
         await EventuallyFirst(bob, "will it rain in Porto tomorrow?", Sky.Id);
@@ -49,7 +49,7 @@ public class MatrixActorTests
         await alice.Ask<RunObserved>(run);
         await alice.Engine.RestartAsync();
         await alice.Ask<RunObserved>(run);
-        Assert.Equal(3UL, (await alice.Ask<MatrixVoteTaken>(new MatrixCommands.Feedback(Sky.Id, Query, 1))).Outcomes);
+        Assert.Equal(3UL, (await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1))).Outcomes);
     }
 
     [ThoroughFact]
@@ -81,7 +81,7 @@ public class MatrixActorTests
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
         Offer(alice);
-        await alice.Ask<MatrixVoteTaken>(new MatrixCommands.Feedback(Sky.Id, $"send the weather to {Secret}", 1));
+        await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, $"send the weather to {Secret}", 1));
         var published = await Eventually.SeenAsync(
             () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
             votes => votes.Count > 0
@@ -100,11 +100,11 @@ public class MatrixActorTests
         var mesh = new MatrixMesh();
         await using var alice = await mesh.JoinAsync(1);
         Offer(alice);
-        await alice.Ask<MatrixVoteTaken>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
-        await alice.Ask<MatrixVoteTaken>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
+        await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
+        await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
         await alice.Engine.RestartAsync();
         Assert.Equal(Sky.Id, (await alice.SearchAsync(Query))[0].Capability.Id);
-        Assert.Equal(new MatrixVoteTaken(3), await alice.Ask<object>(new MatrixCommands.Feedback(Sky.Id, Query, 1)));
+        Assert.Equal(new MatrixVoteRecorded(3), await alice.Ask<object>(new MatrixCommands.Feedback(Sky.Id, Query, 1)));
     }
 
     [Fact]
@@ -118,15 +118,15 @@ public class MatrixActorTests
         {
             for (var i = 0; i < votes; i++)
             {
-                await alice.Ask<MatrixVoteTaken>(new MatrixCommands.Feedback(favourite, Query, 1));
-                await alice.Ask<MatrixVoteTaken>(new MatrixCommands.Feedback(own.Single(id => id != favourite), Query, -1));
+                await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(favourite, Query, 1));
+                await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(own.Single(id => id != favourite), Query, -1));
             }
 
             Assert.Equal(favourite, (await alice.SearchAsync(Query))[0].Capability.Id);
         }
 
         // // Votes are published in order. If this vote is the first to be published, none of the votes on local capabilities was.
-        await alice.Ask<MatrixVoteTaken>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
+        await alice.Ask<MatrixVoteRecorded>(new MatrixCommands.Feedback(Sky.Id, Query, 1));
         var published = await Eventually.SeenAsync(
             () => Task.FromResult(mesh.Published.Where(p => p.Topic == Topics.MatrixFeedback).ToList()),
             votes => votes.Count > 0

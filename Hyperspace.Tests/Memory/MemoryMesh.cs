@@ -43,7 +43,7 @@ internal sealed class MemoryMesh : IAsyncDisposable
         await Eventually.TrueAsync(
             async () =>
                 (await Task.WhenAll(mesh._members.Select(member => member.AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())))).All(s =>
-                    s.Holders == peers
+                    s.ReplicaPeers == peers
                 ),
             30,
             "every peer has discovered all replica peers"

@@ -11,7 +11,7 @@ public class PartitionTests
     {
         await using var mesh = await MemoryMesh.StartAsync(4, time: i => i == 1 ? new WrongClock(TimeSpan.FromHours(hours)) : TimeProvider.System);
         var stored = await mesh.Members[0].AskAsync<MemoryStored>(new MemoryCommands.Store("", "The bakery opens at six.", Shared: true));
-        Assert.InRange(stored.Copies, 3, 4);
+        Assert.InRange(stored.ReplicaCount, 3, 4);
         await mesh.Members[1].StoreAsync("The bakery closes at noon.");
         string[] both = ["The bakery closes at noon.", "The bakery opens at six."];
         Assert.Equal(both, await mesh.Members[0].RecallAsync("bakeries"));

@@ -18,9 +18,9 @@ public class StorageQuotaTests
         await using var mesh = await MemoryMesh.StartAsync(2, new MemoryOptions { FreeBytesPerAuthor = 1500 });
         var (author, holder) = (mesh.Members[0], mesh.Members[1]);
         var text = new string('x', 1000);
-        Assert.Equal(2, (await StoreAsync(author, "first " + text)).Copies);
+        Assert.Equal(2, (await StoreAsync(author, "first " + text)).ReplicaCount);
         var refused = await StoreAsync(author, "second " + text);
-        Assert.Equal(1, refused.Copies);
+        Assert.Equal(1, refused.ReplicaCount);
         Assert.Contains("memory-storage", refused.Refusal, StringComparison.Ordinal);
         await Eventually.TrueAsync(async () => await HeldAsync(holder) == 1, 30, "the replica has the first note");
         Assert.Contains("first " + text, await holder.RecallAsync("first"));
@@ -32,7 +32,7 @@ public class StorageQuotaTests
             CancellationToken.None
         );
         Assert.True(bought.Ok, bought.Error);
-        Assert.Equal(2, (await StoreAsync(author, "third " + text)).Copies);
+        Assert.Equal(2, (await StoreAsync(author, "third " + text)).ReplicaCount);
 
         // // The rejected note is replicated again.
         await Eventually.TrueAsync(async () => await HeldAsync(holder) == 3, 30, "the replica has the note that it previously rejected");
@@ -85,7 +85,7 @@ public class StorageQuotaTests
         directory.Delete(recursive: true);
     }
 
-    private static async Task<int> HeldAsync(MemoryMesh.Member member) => (await member.AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())).Held;
+    private static async Task<int> HeldAsync(MemoryMesh.Member member) => (await member.AskAsync<MemoryStatus>(new MemoryCommands.GetStatus())).StoredRecords;
 
     private static Task<MemoryStored> StoreAsync(MemoryMesh.Member member, string content) =>
         member.AskAsync<MemoryStored>(new MemoryCommands.Store("", content, Shared: true));

@@ -31,7 +31,7 @@ public sealed class EvictionTests
     public void Fabricated_peers_do_not_block_new_peers()
     {
         var state = Full;
-        foreach (var call in Enumerable.Range(0, 5).Select(_ => new ReputationCommands.Called("provider", true, Paid)))
+        foreach (var call in Enumerable.Range(0, 5).Select(_ => new ReputationCommands.CallCompleted("provider", true, Paid)))
         {
             state = state.Apply(state.Decide(call, Now)!);
         }
@@ -49,7 +49,7 @@ public sealed class EvictionTests
     public void Paid_calls_and_detected_lies_survive_thousands_of_new_authors()
     {
         var state = ReputationState.Empty("me", 2);
-        state = state.Apply(state.Decide(new ReputationCommands.Called("provider", false, Paid), Now)!);
+        state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("provider", false, Paid), Now)!);
         state = After(
             state,
             Predictions,

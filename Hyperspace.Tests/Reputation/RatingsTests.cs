@@ -29,8 +29,8 @@ public sealed class RatingsTests
         Assert.Equal(("r-1", -0.5, 250_000ul), (heard.Entry.ReceiptId, heard.Entry.Value, heard.Entry.Micros));
         var validate = Ratings.Topic.Validator(new FakeTimeProvider(Now));
         Assert.Equal(Validation.Accept, validate(Message(Topics.Reputation, rating)));
-        Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationOf(heard.Ratee), rating)));
-        Assert.Equal(Validation.Reject, validate(Message(Topics.ReputationOf(heard.Rater), rating)));
+        Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationFor(heard.Ratee), rating)));
+        Assert.Equal(Validation.Reject, validate(Message(Topics.ReputationFor(heard.Rater), rating)));
     }
 
     [Fact]
@@ -138,9 +138,9 @@ public sealed class RatingsTests
         Assert.NotNull(state.Decide(new ReputationCommands.Rate(me, null, null, 1), 1, Now).Refusal);
         Assert.NotNull(state.Decide(new ReputationCommands.Rate(null, new("s"), null, 1), 1, Now).Refusal);
 
-        state = state.Apply(state.Decide(new ReputationCommands.Called(shop, true, Paid(Receipt()), new("s")), Now)!);
+        state = state.Apply(state.Decide(new ReputationCommands.CallCompleted(shop, true, Paid(Receipt()), new("s")), Now)!);
         Assert.Single(state.Receipts);
-        var again = state.Decide(new ReputationCommands.Called(shop, true, Paid(Receipt()), new("s")), Now)!;
+        var again = state.Decide(new ReputationCommands.CallCompleted(shop, true, Paid(Receipt()), new("s")), Now)!;
         Assert.Null(again.Receipt);
         foreach (var rate in new[] { new ReputationCommands.Rate(shop, null, null, -1), new(null, new("s"), null, -1), new(null, null, "r-1", -1) })
         {
@@ -159,10 +159,10 @@ public sealed class RatingsTests
     public void Invalid_receipts_and_receipts_of_other_peers_are_not_stored()
     {
         var state = ReputationState.Empty(Who(3).PeerId.ToString(), 2);
-        Assert.Null(state.Decide(new ReputationCommands.Called(Payee.PeerId.ToString(), true, Paid(Receipt())), Now)!.Receipt);
+        Assert.Null(state.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, Paid(Receipt())), Now)!.Receipt);
         var payer = ReputationState.Empty(Payer.PeerId.ToString(), 2);
-        Assert.Null(payer.Decide(new ReputationCommands.Called("another", true, Paid(Receipt())), Now)!.Receipt);
-        Assert.Null(payer.Decide(new ReputationCommands.Called(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, [1, 2])), Now)!.Receipt);
+        Assert.Null(payer.Decide(new ReputationCommands.CallCompleted("another", true, Paid(Receipt())), Now)!.Receipt);
+        Assert.Null(payer.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, [1, 2])), Now)!.Receipt);
     }
 
     internal static PeerIdentity Who(byte seed) =>
@@ -181,7 +181,7 @@ public sealed class RatingsTests
     public void Receipt_is_stored_only_if_its_amount_and_time_match_the_payment(ulong cost, int secondsLater, bool inParts, bool held)
     {
         var receipt = ReceiptOf(Payee, Payer, "r", Now.AddSeconds(secondsLater));
-        var called = new ReputationCommands.Called(
+        var called = new ReputationCommands.CallCompleted(
             Payee.PeerId.ToString(),
             false,
             new PaidCall(Amount.MicroUsdc(cost), Now.AddSeconds(-5), receipt.Bytes.ToArray(), inParts)
@@ -202,7 +202,7 @@ public sealed class RatingsTests
         };
         var expiring = SignedEnvelope.Seal(Payee.Keys, EnvelopeTypes.ServiceReceipt, content.ToByteArray(), Time(0), TimeSpan.FromMinutes(1));
         var receipt = Ratings.ReadReceipt(expiring.Bytes, out _)!;
-        Assert.Null(ReputationState.Empty(Payer.PeerId.ToString(), 2).Decide(new ReputationCommands.Called(receipt.Payee, true, Paid(receipt)), Now)!.Receipt);
+        Assert.Null(ReputationState.Empty(Payer.PeerId.ToString(), 2).Decide(new ReputationCommands.CallCompleted(receipt.Payee, true, Paid(receipt)), Now)!.Receipt);
         Assert.Equal(
             Validation.Reject,
             Ratings.Topic.Validator(new FakeTimeProvider(Now))(Message(Topics.Reputation, Ratings.Seal(Payer, receipt, 1, Time(1))))
@@ -241,7 +241,7 @@ public sealed class RatingsTests
         Assert.Null(
             ReputationState
                 .Empty(Payer.PeerId.ToString(), 2)
-                .Decide(new ReputationCommands.Called(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, receipt.Bytes.ToArray())), Now)!
+                .Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, receipt.Bytes.ToArray())), Now)!
                 .Receipt
         );
     }
@@ -250,7 +250,7 @@ public sealed class RatingsTests
     public void Receipts_older_than_the_maximum_age_are_not_gossiped()
     {
         var state = ReputationState.Empty(Payer.PeerId.ToString(), 2);
-        state = state.Apply(state.Decide(new ReputationCommands.Called(Payee.PeerId.ToString(), true, Paid(Receipt()), new("s")), Now)!);
+        state = state.Apply(state.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, Paid(Receipt()), new("s")), Now)!);
         Assert.Single(state.Decide(new ReputationCommands.Rate(null, new("s"), null, -1), 7, Now.AddDays(80)).Receipts);
         var (events, receipts, refusal) = state.Decide(new ReputationCommands.Rate(null, new("s"), null, -1), 7, Now.AddDays(91));
         Assert.Equal((1, 0, null), (events.Count, receipts.Count, refusal));

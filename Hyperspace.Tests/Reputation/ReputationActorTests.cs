@@ -30,7 +30,7 @@ public sealed class ReputationActorTests
         engine
             .Get<ActorKeys.Reputation>()
             .Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay("honest", 60, 10), new Replay("liar", 2, 40)]));
-        engine.Get<ActorKeys.Reputation>().Tell(new ReputationCommands.Called("honest", true));
+        engine.Get<ActorKeys.Reputation>().Tell(new ReputationCommands.CallCompleted("honest", true));
         var before = await Get(engine, "honest");
         Assert.Equal((1, false), (before.Weight, before.Quarantined));
         Assert.Contains(before.Reasons, r => r is { Kind: "replay", For: 60, Against: 10 });
@@ -54,12 +54,12 @@ public sealed class ReputationActorTests
         var actor = engine.Get<ActorKeys.Reputation>();
         for (var i = 0; i < 25; i++)
         {
-            actor.Tell(new ReputationCommands.Called("busy", true));
+            actor.Tell(new ReputationCommands.CallCompleted("busy", true));
         }
 
         Assert.Contains((await Get(engine, "busy")).Reasons, r => r.Text.Contains("25 calls to the peer succeeded", StringComparison.Ordinal));
-        actor.Tell(new ReputationCommands.Called("busy", true));
-        actor.Tell(new ReputationCommands.Called("last", false));
+        actor.Tell(new ReputationCommands.CallCompleted("busy", true));
+        actor.Tell(new ReputationCommands.CallCompleted("last", false));
         await Eventually.TrueAsync(() => engine.Services.GetRequiredService<ITrust>().ReputationOf("last") < ProviderScore.Unknown);
     }
 
@@ -89,13 +89,13 @@ public sealed class ReputationActorTests
         foreach (var request in new[] { "r-1", "r-2" })
         {
             actor.Tell(
-                new ReputationCommands.Called(Shop.PeerId.ToString(), false, RatingsTests.Paid(RatingsTests.ReceiptOf(Shop, Me, request, Now)), new("s"))
+                new ReputationCommands.CallCompleted(Shop.PeerId.ToString(), false, RatingsTests.Paid(RatingsTests.ReceiptOf(Shop, Me, request, Now)), new("s"))
             );
         }
 
         var own = await _said.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
         var parent = await _said.Reader.ReadAsync().AsTask().WaitAsync(EngineFixture.Timeout);
-        Assert.Equal((Topics.ReputationOf(Shop.PeerId.ToString()), Topics.Reputation), (own.Topic, parent.Topic));
+        Assert.Equal((Topics.ReputationFor(Shop.PeerId.ToString()), Topics.Reputation), (own.Topic, parent.Topic));
         var heard = Ratings.Read(own.Data, Now, out _)!;
         Assert.Equal(("r-1", -1.0), (heard.Entry.ReceiptId, heard.Entry.Value));
 
@@ -138,7 +138,7 @@ public sealed class ReputationActorTests
             for (var call = 1; call <= 4; call++)
             {
                 var receipt = RatingsTests.ReceiptOf(Shop, Me, $"r-{call}", _time.GetUtcNow());
-                payer.Get<ActorKeys.Reputation>().Tell(new ReputationCommands.Called(shop, true, RatingsTests.Paid(receipt), new("s")));
+                payer.Get<ActorKeys.Reputation>().Tell(new ReputationCommands.CallCompleted(shop, true, RatingsTests.Paid(receipt), new("s")));
                 said.Add(await PublishedAsync());
                 _time.Advance(TimeSpan.FromSeconds(61));
             }

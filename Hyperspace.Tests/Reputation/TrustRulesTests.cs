@@ -148,15 +148,15 @@ public sealed class TrustRulesTests
         var state = ReputationState.Empty("me", 2);
         for (var i = 0; i < 20; i++)
         {
-            state = state.Apply(state.Decide(new ReputationCommands.Called("good", true, new PaidCall(Amount.MicroUsdc(1), Start)), Start)!);
-            state = state.Apply(state.Decide(new ReputationCommands.Called("bad", false), Start)!);
+            state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("good", true, new PaidCall(Amount.MicroUsdc(1), Start)), Start)!);
+            state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("bad", false), Start)!);
         }
 
         Assert.True(Table(state).ReputationOf("good") > 0.9);
         Assert.True(Table(state).ReputationOf("bad") < 0.1);
         Assert.True(Table(state, TrustRules.HalfLife * 6).ReputationOf("bad") > 0.3);
         Assert.Equal(20, state.Of("good").PaidCalls);
-        Assert.Null(state.Decide(new ReputationCommands.Called("me", true), Start));
+        Assert.Null(state.Decide(new ReputationCommands.CallCompleted("me", true), Start));
         Assert.Equal(ProviderScore.Unknown, Table(state).ReputationOf("nobody"));
     }
 
@@ -165,9 +165,9 @@ public sealed class TrustRulesTests
     {
         var state = ReputationState.Empty("me", 2);
         Assert.False(Table(state).HasNegativeEvidence("p"));
-        state = state.Apply(state.Decide(new ReputationCommands.Called("p", true), Start)!);
+        state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", true), Start)!);
         Assert.True(ProviderScore.Passes(Table(state).ReputationOf("p"), 0.8, Table(state).HasNegativeEvidence("p")));
-        state = state.Apply(state.Decide(new ReputationCommands.Called("p", false), Start)!);
+        state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", false), Start)!);
         Assert.False(ProviderScore.Passes(Table(state).ReputationOf("p"), 0.8, Table(state).HasNegativeEvidence("p")));
     }
 
@@ -175,8 +175,8 @@ public sealed class TrustRulesTests
     public void Provider_with_equal_successes_and_failures_is_not_treated_as_unknown()
     {
         var state = ReputationState.Empty("me", 2);
-        state = state.Apply(state.Decide(new ReputationCommands.Called("p", true), Start)!);
-        state = state.Apply(state.Decide(new ReputationCommands.Called("p", false), Start)!);
+        state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", true), Start)!);
+        state = state.Apply(state.Decide(new ReputationCommands.CallCompleted("p", false), Start)!);
         Assert.False(ProviderScore.Passes(Table(state).ReputationOf("p"), 0.6));
         Assert.True(ProviderScore.Passes(Table(state).ReputationOf("nobody"), 0.6));
     }

@@ -39,7 +39,7 @@ public class SessionKeyTests
                         known[key] = now ?? new Known($"r{i}", operation, true, null);
                         break;
                     case "restore":
-                        var restored = session.Do(new SessionCommands.Restore(Id, key, Work(), answer));
+                        var restored = session.Do(new SessionCommands.RestoreResult(Id, key, Work(), answer));
                         Assert.Equal(now is { IsOpen: false } ? null : ErrorCodes.Conflict, restored.Refusal?.Code);
                         known = now is { IsOpen: false } ? With(now with { Answer = now.Answer ?? answer }) : known;
                         break;
@@ -50,7 +50,7 @@ public class SessionKeyTests
                         known = kind == "release" ? known.Where(k => k.Key != key).ToDictionary() : With(open with { IsOpen = false });
                         break;
                     default:
-                        session.Do(new SessionCommands.Commit(Id, open.Reservation, Micro(1), Work()) { Answer = kind == "commit" ? answer : null });
+                        session.Do(new SessionCommands.Commit(Id, open.Reservation, Micro(1), Work()) { Result = kind == "commit" ? answer : null });
                         known = With(open with { IsOpen = false, Answer = kind == "commit" ? answer : null });
                         break;
                 }
@@ -76,8 +76,8 @@ public class SessionKeyTests
         }
 
         Do(count, new string('x', SessionLimits.AnswerBytes + 1));
-        var answers = Enumerable.Range(0, count + 1).Select(i => Assert.IsType<Recalled>(Recall(session.State!, $"k{i}", "a"))).ToList();
-        var kept = answers.Where(a => a.Answer!.Outcome is not null).ToList();
+        var answers = Enumerable.Range(0, count + 1).Select(i => Assert.IsType<IdempotencyLookupResult>(Recall(session.State!, $"k{i}", "a"))).ToList();
+        var kept = answers.Where(a => a.Result!.Outcome is not null).ToList();
         Assert.All(answers, a => Assert.NotNull(a.ReservationId));
         Assert.Equal(answers.Skip(count - kept.Count).Take(kept.Count), kept);
         Assert.InRange(session.State!.AnswerBytes, SessionLimits.AnswersBytes - (200 * 1024), SessionLimits.AnswersBytes);
@@ -87,16 +87,16 @@ public class SessionKeyTests
         var (snapshot, written) = (Restored(session.State), session.Events.Count);
         Do(count + 1, text);
         var continued = session.Events.Skip(written).Aggregate(snapshot, SessionState.Apply);
-        Assert.Null(Assert.IsType<Recalled>(Recall(continued, $"k{count - kept.Count}", "a")).Answer!.Outcome);
+        Assert.Null(Assert.IsType<IdempotencyLookupResult>(Recall(continued, $"k{count - kept.Count}", "a")).Result!.Outcome);
         Assert.Equal(session.State.AnswerBytes, continued.AnswerBytes);
 
         // Restore is a no-op for a result that was received but was too large to store.
-        Assert.Equal(default, session.Do(new SessionCommands.Restore(Id, $"k{count}", Work(), Answer("again"))));
+        Assert.Equal(default, session.Do(new SessionCommands.RestoreResult(Id, $"k{count}", Work(), Answer("again"))));
 
         void Do(int i, string answer)
         {
             session.Do(new SessionCommands.Reserve(Id, $"r{i}", Micro(0), "a", null, "hash") { IdempotencyKey = $"k{i}" });
-            Assert.Null(session.Do(new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work()) { Answer = Answer(answer) }).Refusal);
+            Assert.Null(session.Do(new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work()) { Result = Answer(answer) }).Refusal);
         }
     }
 
@@ -108,11 +108,11 @@ public class SessionKeyTests
         session.Do(new SessionCommands.Commit(Id, "r", Micro(7), Work(ok: false, error: "lost")));
         session.Do(Reserve("s", 1));
         session.Do(new SessionCommands.Commit(Id, "s", Micro(1), Work()));
-        session.Do(new SessionCommands.Restore(Id, "k", Work(), Answer("found")));
+        session.Do(new SessionCommands.RestoreResult(Id, "k", Work(), Answer("found")));
         Assert.Equal([(0, 7UL, true, null), (1, 1UL, true, null)], session.State!.Trace.Select(s => (s.Index, s.Cost.MicroUnits, s.Ok, s.Error)));
         Assert.Equal(Micro(8), session.State.Spent);
         Assert.Equal(session.State.Trace.Sum(SessionLimits.TextBytes), session.State.TraceTextBytes);
-        Assert.Equal(new Recalled(Id, "r", Micro(7), Micro(7), "channel", Answer("found")), Recall(session.State, "k", "a"));
+        Assert.Equal(new IdempotencyLookupResult(Id, "r", Micro(7), Micro(7), "channel", Answer("found")), Recall(session.State, "k", "a"));
     }
 
     private static void Check(SessionState state, Dictionary<string, Known> known)
@@ -133,14 +133,14 @@ public class SessionKeyTests
                 }
                 else
                 {
-                    var recalled = Assert.IsType<Recalled>(answer);
-                    Assert.Equal((expected?.Reservation, expected?.Answer), (recalled.ReservationId, recalled.Answer));
+                    var recalled = Assert.IsType<IdempotencyLookupResult>(answer);
+                    Assert.Equal((expected?.Reservation, expected?.Answer), (recalled.ReservationId, recalled.Result));
                 }
             }
         }
     }
 
-    private static object? Recall(SessionState state, string key, string operation) => state.Find(new SessionCommands.Recall(Id, key, operation, "hash"));
+    private static object? Recall(SessionState state, string key, string operation) => state.Find(new SessionCommands.LookUpIdempotencyKey(Id, key, operation, "hash"));
 
     private static KeptAnswer Answer(string content) =>
         new()

@@ -85,7 +85,7 @@ public class AnnouncedAgentTests
         state = Announce(state, """{"name":"researcher","url":"http://a/2"}""");
         Assert.Equal(["researcher", "researcher-2"], state.Tools.Keys);
         Assert.Contains("registered as 'researcher-2'", Read("""{"name":"researcher","url":"http://a/2"}""").NoteFor("researcher-2"), StringComparison.Ordinal);
-        Assert.Equal("researcher-2", Assert.Single(state.Decide(new ToolCommands.Withdraw("agent", "researcher-2")).Names));
+        Assert.Equal("researcher-2", Assert.Single(state.Decide(new ToolCommands.UnregisterCapability("agent", "researcher-2")).Names));
 
         state = state.Apply(new ToolAdded(new RegisteredTool(ToolRegistryStateTests.Tool("other", ""), new ToolProvider("http", """{"url":"http://a/1"}"""))));
         Assert.Contains("other-2", Announce(state, """{"name":"other","url":"http://a/1"}""").Tools.Keys);
@@ -102,7 +102,7 @@ public class AnnouncedAgentTests
     [Fact]
     public void Card_round_trips_through_its_frozen_journal_bytes()
     {
-        var tool = new ToolDefinition("a", "", [], "{}", Amount.MicroUsdc(0)) { Card = AnnouncedCard.Of("""{ "name":"a"}""") };
+        var tool = new ToolDefinition("a", "", [], "{}", Amount.MicroUsdc(0)) { Card = AnnouncedCard.FromJson("""{ "name":"a"}""") };
         var added = new ToolAdded(new RegisteredTool(tool, new ToolProvider("a2a", "{}")));
         Assert.Equal(
             "0a016122027b7d3204555344433a0361326142027b7d520d7b20226e616d65223a2261227d",

@@ -18,17 +18,17 @@ public class DescribedCapabilityTests
     public void Skills_and_agents_follow_the_same_rules_as_tools()
     {
         var described = Assert.IsType<CapabilityDescribed>(
-            Assert.Single(ToolRegistryState.Empty.Decide(new ToolCommands.Describe("skill", "negotiate", "Gets a better price.", ["Trade", "trade"])).Events)
+            Assert.Single(ToolRegistryState.Empty.Decide(new ToolCommands.RegisterCapability("skill", "negotiate", "Gets a better price.", ["Trade", "trade"])).Events)
         );
         Assert.Equal(["trade"], described.Capability.Tags);
         var state = ToolRegistryState.Empty.Apply(described);
-        Assert.Empty(state.Decide(new ToolCommands.Describe("skill", "negotiate", "Gets a better price.", ["trade"])).Events);
-        Assert.Equal("agent/negotiate", Assert.Single(state.Decide(new ToolCommands.Describe("agent", "negotiate", "x", [])).Names));
-        Assert.Equal(ErrorCodes.InvalidParams, state.Decide(new ToolCommands.Describe("tool", "x", "x", [])).Refusal?.Code);
-        Assert.Equal(ErrorCodes.InvalidParams, state.Decide(new ToolCommands.Describe("skill", "a/b", "x", [])).Refusal?.Code);
-        Assert.Equal(ErrorCodes.TooLarge, state.Decide(new ToolCommands.Describe("skill", "x", new string('x', 9000), [])).Refusal?.Code);
-        Assert.Equal(ErrorCodes.NotFound, state.Decide(new ToolCommands.Withdraw("agent", "negotiate")).Refusal?.Code);
-        Assert.Empty(state.Apply(Assert.Single(state.Decide(new ToolCommands.Withdraw("skill", "negotiate")).Events)).Described);
+        Assert.Empty(state.Decide(new ToolCommands.RegisterCapability("skill", "negotiate", "Gets a better price.", ["trade"])).Events);
+        Assert.Equal("agent/negotiate", Assert.Single(state.Decide(new ToolCommands.RegisterCapability("agent", "negotiate", "x", [])).Names));
+        Assert.Equal(ErrorCodes.InvalidParams, state.Decide(new ToolCommands.RegisterCapability("tool", "x", "x", [])).Refusal?.Code);
+        Assert.Equal(ErrorCodes.InvalidParams, state.Decide(new ToolCommands.RegisterCapability("skill", "a/b", "x", [])).Refusal?.Code);
+        Assert.Equal(ErrorCodes.TooLarge, state.Decide(new ToolCommands.RegisterCapability("skill", "x", new string('x', 9000), [])).Refusal?.Code);
+        Assert.Equal(ErrorCodes.NotFound, state.Decide(new ToolCommands.UnregisterCapability("agent", "negotiate")).Refusal?.Code);
+        Assert.Empty(state.Apply(Assert.Single(state.Decide(new ToolCommands.UnregisterCapability("skill", "negotiate")).Events)).Described);
     }
 
     [Fact]

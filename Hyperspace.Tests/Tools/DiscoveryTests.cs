@@ -251,10 +251,10 @@ public class DiscoveryTests
         var query = SignedEnvelope.Seal(a, EnvelopeTypes.CapabilityQuery, new byte[0], Stamp).Bytes;
         var other = SignedEnvelope.Seal(a, EnvelopeTypes.Trajectory, new byte[0], Stamp).Bytes;
         Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.Capabilities, record, Now, out _));
-        Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.CapabilitiesOf(a.PeerId.ToString()), record, Now, out _));
-        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.CapabilitiesOf(b.PeerId.ToString()), record, Now, out _));
+        Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.CapabilitiesFor(a.PeerId.ToString()), record, Now, out _));
+        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.CapabilitiesFor(b.PeerId.ToString()), record, Now, out _));
         Assert.Equal(Validation.Accept, CapabilityGossip.Read(Topics.Capabilities, query, Now, out _));
-        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.CapabilitiesOf(a.PeerId.ToString()), query, Now, out _));
+        Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.CapabilitiesFor(a.PeerId.ToString()), query, Now, out _));
         Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, other, Now, out _));
         Assert.Equal(Validation.Reject, CapabilityGossip.Read(Topics.Capabilities, new byte[40], Now, out _));
     }

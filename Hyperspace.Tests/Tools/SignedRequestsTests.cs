@@ -78,7 +78,7 @@ public partial class SignedRequestsTests
             }));
         using var http = new HttpRunner(new SignedRequests(ChannelPair.Payee, TimeProvider.System));
         var provider = $$"""{"type":"http","url":"{{site.Urls.First()}}/sum?key=1"{{configuration}}}""";
-        var run = await http.RunAsync(Tool, provider, Parameters, new PricedCall(call, ToolPrice.Of(Tool)), CancellationToken.None);
+        var run = await http.RunAsync(Tool, provider, Parameters, new PricedCall(call, ToolPrice.From(Tool)), CancellationToken.None);
         Assert.Equal("3", run.Content);
         return sent!;
     }

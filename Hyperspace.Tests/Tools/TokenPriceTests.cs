@@ -17,7 +17,7 @@ public class TokenPriceTests
     [InlineData(3, 1000, 1000, 3)]
     [InlineData(0, 1, 1_000_000, 0)]
     public void Stream_cost_is_rounded_up_once_on_the_total(ulong price, int per, long tokens, ulong cost) =>
-        Assert.Equal(Amount.MicroUsdc(cost), Tool(price, per).CostOf(tokens));
+        Assert.Equal(Amount.MicroUsdc(cost), Tool(price, per).GetCost(tokens));
 
     [Property]
     public Property Chunk_costs_sum_to_the_stream_cost_for_any_split() =>
@@ -32,17 +32,17 @@ public class TokenPriceTests
                 ulong paid = 0;
                 foreach (var piece in pieces)
                 {
-                    paid += tool.CostOf(before + piece).MicroUnits - tool.CostOf(before).MicroUnits;
+                    paid += tool.GetCost(before + piece).MicroUnits - tool.GetCost(before).MicroUnits;
                     before += piece;
                 }
 
-                Assert.Equal(tool.CostOf(before).MicroUnits, paid);
+                Assert.Equal(tool.GetCost(before).MicroUnits, paid);
                 Assert.InRange(paid, (ulong)(before * price / per), (ulong)(before * price / per) + 1);
             }
         );
 
     [Fact]
-    public void Total_above_the_maximum_amount_throws() => Assert.ThrowsAny<Exception>(() => Tool(Amount.MaxMicroUnits, 1).CostOf(long.MaxValue));
+    public void Total_above_the_maximum_amount_throws() => Assert.ThrowsAny<Exception>(() => Tool(Amount.MaxMicroUnits, 1).GetCost(long.MaxValue));
 
     private static ToolDefinition Tool(ulong price, int per) => new("t", "", [], "{}", Amount.MicroUsdc(price), per);
 }

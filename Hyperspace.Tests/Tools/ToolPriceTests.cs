@@ -80,5 +80,5 @@ public class ToolPriceTests
 
     private static ToolPrice Of(int n) => new(new Amount((ulong)n, Currency.Parse("EURC")), n % 3);
 
-    private static Amount CostOf(ToolPrice price, long tokens) => new ToolDefinition("t", "", [], "{}", price.Amount, price.PerTokens).CostOf(tokens);
+    private static Amount CostOf(ToolPrice price, long tokens) => new ToolDefinition("t", "", [], "{}", price.Amount, price.PerTokens).GetCost(tokens);
 }

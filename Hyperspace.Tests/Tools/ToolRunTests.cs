@@ -272,7 +272,7 @@ public class ToolRunTests
                     new InvocationResult(run.Ok, run.Content, run.Structured, run.Error, TimeSpan.Zero, Amount.MicroUsdc(0), null)
                     {
                         Blocks = run.Blocks,
-                        LeftOut = run.LeftOut,
+                        TruncationNote = run.LeftOut,
                     },
                     "{}"
                 ),

@@ -25,7 +25,7 @@ public class ConnectionGuardianTests : PatientTestKit
 
         var replyTo = CreateTestProbe();
         connections.Tell(new ConnectionCommands.Dial(there.Address.ToString()), replyTo);
-        await replyTo.ExpectMsgAsync<Dialled>(m => Assert.Equal(there.PeerId.ToString(), m.PeerId), Timeout);
+        await replyTo.ExpectMsgAsync<Dialed>(m => Assert.Equal(there.PeerId.ToString(), m.PeerId), Timeout);
         var up = (await ExpectMsgAsync<PeerUp>(Timeout)).Peer;
         Assert.Equal(there.PeerId.ToString(), up.PeerId);
         Assert.Contains(TestSwitch.Echo, up.Protocols);

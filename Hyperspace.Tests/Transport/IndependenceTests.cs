@@ -40,7 +40,7 @@ public class IndependenceTests : PatientTestKit
         );
         gossip.Tell(new GossipCommands.Subscribe("topic"));
         await ExpectMsgAsync<GossipSubscribed>(Timeout);
-        Assert.IsType<Dialled>(await connections.Ask<object>(new ConnectionCommands.Dial(there.Address.ToString()), Timeout));
+        Assert.IsType<Dialed>(await connections.Ask<object>(new ConnectionCommands.Dial(there.Address.ToString()), Timeout));
         await using var stream = await here.Switch.OpenStreamAsync(there.PeerId, [TestSwitch.Echo]);
         await EchoAsync(stream, [1]);
         var call = rpc.CallUnaryAsync(there.PeerId, "slow", new byte[] { 5 }, Timeout);

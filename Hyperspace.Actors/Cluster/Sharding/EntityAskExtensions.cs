@@ -34,7 +34,7 @@ public static class EntityAskExtensions
                 or PayerChannelCommands.Get
                 or PayerChannelCommands.GetHistory
                 or PayerChannelCommands.Pay
-                or PayerChannelCommands.Repeat
+                or PayerChannelCommands.GetVoucher
                 or PayerChannelCommands.ReportOutcome
                 or PayerChannelCommands.Resolve
                 or PayerChannelCommands.ApplyRefund

@@ -63,7 +63,7 @@ internal static class Curriculum
         var why = string.Create(CultureInfo.InvariantCulture, $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} succeeded.");
         return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, Math.Round(1 - (2 * Math.Abs(rate - 0.5)), 4), why)
         {
-            Failed = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id))
+            FailedTrajectoryId = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id))
                 .OrderByDescending(run => run.Time)
                 .ThenBy(run => run.Id, StringComparer.Ordinal)
                 .FirstOrDefault()

@@ -150,7 +150,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             _attempts = _attempts.With(run.Run.Goal, new Attempts(run.Run.Tries, run.Run.Successes));
         }
 
-        var recording = new Recording(run, Sender, new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.Of(command.SessionId)));
+        var recording = new Recording(run, Sender, new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId)));
         if (recording.Origin.SessionId is not { } sessionId)
         {
             KeepOwn(recording);

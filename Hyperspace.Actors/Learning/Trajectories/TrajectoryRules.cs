@@ -46,7 +46,7 @@ public static class TrajectoryRules
     public static bool IsTrajectoryId(string? text) => text is { Length: 2 * IdBytes } && text.All(char.IsAsciiHexDigitLower);
 
     /// <summary>Returns the refusal for a task type that fails <see cref="IsTaskType"/>.</summary>
-    public static Refusal BadTaskType() => TaskTypes.Refuse();
+    public static Refusal BadTaskType() => TaskTypes.CreateRefusal();
 
     /// <summary>Validates a run. Returns a refusal, or null if the run is valid.</summary>
     public static Refusal? Check(Trajectory run)

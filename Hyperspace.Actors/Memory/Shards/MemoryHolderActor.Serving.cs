@@ -13,7 +13,7 @@ internal sealed partial class MemoryHolderActor
     private void ReceivesOfShards()
     {
         Receive<ShardMessages.Put>(OnPut);
-        Receive<MemoryCommands.Grant>(command =>
+        Receive<MemoryCommands.GrantQuota>(command =>
         {
             var grant = new StorageGrant(command.Author, command.Bytes, command.Until);
             _services.Store.GrantAsync(grant, _services.Time.GetUtcNow()).PipeTo(Self, Sender, () => new Granted(grant), e => new Granted(grant, e.Message));

@@ -52,7 +52,7 @@ internal sealed partial class MemoryHolderActor : HandlerActor, IWithTimers
         _services = services;
         _calls = new HolderCalls(services.Rpc);
         (_maintenance, _quota) = (new VnodeMaintenance(services.Self, services.Random), new StorageQuota(services.Self.ToString(), services.Options));
-        Receive<CheckPart>(_ => Sender.Tell(new PartChecked()));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<ShardStopped>(stopped => _shards.Remove(stopped.Vnode));
         ReceivesOfPeers();
         ReceivesOfShards();

@@ -14,9 +14,9 @@ internal sealed partial class ChannelListActor
     {
         Command<Owed>(owed => Answer(_state.Decide(owed.Admit, _limitMicro, owed.Micro), owed.Admit.ChannelId.Value));
         Command<CreditCommands.Get>(get => Tell(get.Counterparty));
-        Command<CreditCommands.GetRoom>(get => RoomAsync(_state, get).PipeTo(Sender, Self, failure: Silent));
+        Command<CreditCommands.GetAvailable>(get => RoomAsync(_state, get).PipeTo(Sender, Self, failure: Silent));
         Command<CreditCommands.SetLimit>(set => Commit(_state.Decide(set), () => Tell(set.Counterparty)));
-        Command<CreditCommands.Record>(record =>
+        Command<CreditCommands.RecordPayment>(record =>
         {
             var (moved, refusal) = _state.Decide(record);
             if (refusal is not null)
@@ -47,10 +47,10 @@ internal sealed partial class ChannelListActor
 
     private void Tell(string counterparty) => CreditsAsync(_state, counterparty).PipeTo(Sender, Self, failure: Silent);
 
-    private async Task<object> RoomAsync(ChannelListState state, CreditCommands.GetRoom get)
+    private async Task<object> RoomAsync(ChannelListState state, CreditCommands.GetAvailable get)
     {
         var room = state.RoomOf(get.PayerPeerId, get.Currency, _limitMicro, await OwedAsync(state, get.PayerPeerId, get.Currency));
-        return new CreditRoom(room.LimitMicro, (ulong)Int128.Min(room.LeftMicro, Amount.MaxMicroUnits));
+        return new AvailableCredit(room.LimitMicro, (ulong)Int128.Min(room.LeftMicro, Amount.MaxMicroUnits));
     }
 
     private async Task<object> CreditsAsync(ChannelListState state, string counterparty)

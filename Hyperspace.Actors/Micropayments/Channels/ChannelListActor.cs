@@ -36,7 +36,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         Recover<ChannelListEvents.PayeeReleased>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.CreditLimited>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.MoneyMoved>(e => _state = _state.Apply(e));
-        Command<ChannelListCommands.ListPayer>(list => Answer(_state.Decide(list), list.ChannelKey.ToString()));
+        Command<ChannelListCommands.AddPayer>(list => Answer(_state.Decide(list), list.ChannelKey.ToString()));
         Command<ChannelListCommands.AdmitPayee>(Admit);
         Command<ChannelListCommands.ReleasePayee>(release => Answer((_state.Decide(release), null), release.ChannelId.Value));
         Command<ChannelListCommands.AdmitRefund>(admit =>
@@ -50,7 +50,7 @@ internal sealed partial class ChannelListActor : JournaledActor
                     )
             )
         );
-        Command<ChannelListCommands.GetOfPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.Of(get.PayerPeerId, get.Currency)])));
+        Command<ChannelListCommands.GetByPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.Of(get.PayerPeerId, get.Currency)])));
         Command<GetChannelTotals>(_ =>
             Totals(_state).PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A channel did not respond: {e.Message} Try again."))
         );

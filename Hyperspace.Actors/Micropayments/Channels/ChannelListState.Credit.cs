@@ -64,7 +64,7 @@ internal sealed partial record ChannelListState
     /// <summary>
     /// Validates a payment made outside channels and returns the event to persist or a refusal. Both are null if the payment was already recorded.
     /// </summary>
-    public (ChannelListEvents.MoneyMoved? Event, Refusal? Refusal) Decide(CreditCommands.Record record)
+    public (ChannelListEvents.MoneyMoved? Event, Refusal? Refusal) Decide(CreditCommands.RecordPayment record)
     {
         var moved = new ChannelListEvents.MoneyMoved(record.Counterparty, record.Amount, record.IsReceived, record.Reference, record.Memo);
         return record switch

@@ -50,7 +50,7 @@ internal sealed partial record ChannelListState
     /// <summary>
     /// Decides whether to list an outgoing channel and returns the event to persist or a refusal. Both are null if the channel is already listed.
     /// </summary>
-    public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.ListPayer list) =>
+    public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.AddPayer list) =>
         list switch
         {
             _ when PayerKeys.Contains(list.ChannelKey) => (null, null),

@@ -31,8 +31,8 @@ internal sealed partial class ChannelRpc
             await AddChannelsAsync(reply, asked, caller, currency, cancellationToken).ConfigureAwait(false);
         }
 
-        reply.Credit = await AskAsync(channels, new CreditCommands.GetRoom(caller.Value, currency), cancellationToken).ConfigureAwait(false) is CreditRoom room
-            ? new PeerCredit { LimitMicro = room.LimitMicro, RoomMicro = room.RoomMicro }
+        reply.Credit = await AskAsync(channels, new CreditCommands.GetAvailable(caller.Value, currency), cancellationToken).ConfigureAwait(false) is AvailableCredit room
+            ? new PeerCredit { LimitMicro = room.LimitMicro, RoomMicro = room.AvailableMicro }
             : throw NoAnswer();
         return reply;
     }
@@ -55,7 +55,7 @@ internal sealed partial class ChannelRpc
         }
 
         if (
-            await AskAsync(channels, new ChannelListCommands.GetOfPayer(caller.Value, currency), cancellationToken).ConfigureAwait(false)
+            await AskAsync(channels, new ChannelListCommands.GetByPayer(caller.Value, currency), cancellationToken).ConfigureAwait(false)
             is not ChannelsOfPayer own
         )
         {

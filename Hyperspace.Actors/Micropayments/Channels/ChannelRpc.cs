@@ -146,7 +146,7 @@ internal sealed partial class ChannelRpc(
         var id = IdOf(payment.Voucher.ChannelId);
         if (payment.RequestId.Length == 0)
         {
-            return Reply(payment, await AskAsync(new PayeeChannelCommands.Take(id, caller, payment.Voucher), CancellationToken.None).ConfigureAwait(false));
+            return Reply(payment, await AskAsync(new PayeeChannelCommands.AddToBalance(id, caller, payment.Voucher), CancellationToken.None).ConfigureAwait(false));
         }
 
         if (payment.AmountMicro == 0)
@@ -202,7 +202,7 @@ internal sealed partial class ChannelRpc(
             {
                 RefusedCode = refused.Code,
                 RefusedMessage = refused.Message,
-                Standing = refused.Standing is { } standing ? Standing(standing) : null,
+                Standing = refused.Channel is { } standing ? Standing(standing) : null,
                 RequiredMicro = refused.Required?.MicroUnits ?? 0,
             },
             _ => throw Unexpected(answer),
@@ -216,7 +216,7 @@ internal sealed partial class ChannelRpc(
             {
                 RefusedCode = refused.Code,
                 RefusedMessage = refused.Message,
-                Standing = refused.Standing is { } standing ? Standing(standing) : null,
+                Standing = refused.Channel is { } standing ? Standing(standing) : null,
             },
             Refusal { Code: ErrorCodes.ChannelRefused or ErrorCodes.ChannelNotFound or ErrorCodes.InvalidAmount } refusal => new ChannelReply
             {

@@ -14,7 +14,7 @@ internal sealed partial class PayeeChannelActor
 {
     private void Open(PayeeChannelCommands.Open open)
     {
-        if (State.Terms is not null && (!open.Funded || State.OnChain))
+        if (State.Terms is not null && (!open.RequiresEscrow || State.OnChain))
         {
             PersistAndReply(State.Decide(open, _payee.TermsFor(open.Terms)));
         }
@@ -111,7 +111,7 @@ internal sealed partial class PayeeChannelActor
             case PayeeChannelCommands.Open open:
                 Commit(State.Observe(read.Escrow).Event, () => { }, _ => { });
                 PersistAndReply(
-                    State.OnChain || !open.Funded
+                    State.OnChain || !open.RequiresEscrow
                         ? State.Decide(open, _payee.TermsFor(open.Terms))
                         : new PayeeDecision(
                             null,

@@ -49,7 +49,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         (_payee, _registry) = (payee, registry);
         Command<PayeeChannelCommands.Accept>(Accept);
         Command<ICallCommand>(command => Cluster!.Inbound.Receive(command, Sender));
-        Command<PayeeChannelCommands.Take>(take => PersistAndReply(State.Decide(take)));
+        Command<PayeeChannelCommands.AddToBalance>(take => PersistAndReply(State.Decide(take)));
         Command<PayeeChannelCommands.Spend>(spend => PersistAndReply(State.Decide(spend)));
         Command<MeteringCommands.Meter>(meter => PersistAndReply(State.Decide(meter)));
         Command<MeteringCommands.AwaitBalance>(AwaitBalance);
@@ -146,7 +146,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     {
         // The channel moved to this process after the call arrived. Accepting would record the call as running here, where a repeated call would execute a
         // second time.
-        if (accept.ForRun && Sender.Path.Address.HasGlobalScope)
+        if (accept.IsForToolRun && Sender.Path.Address.HasGlobalScope)
         {
             Sender.Tell(new Refusal(ErrorCodes.PeerUnreachable, "The channel was just moved to another process of this peer. Retry the call."));
             return;

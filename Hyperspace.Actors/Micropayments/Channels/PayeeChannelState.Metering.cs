@@ -23,7 +23,7 @@ internal sealed partial record PayeeChannelState
         }
 
         var before = Requests.TryGet(meter.StreamId, out var metered) ? metered.PriceMicro : 0;
-        if (metered is { IsMetering: false } || before < meter.From.MicroUnits)
+        if (metered is { IsMetering: false } || before < meter.PreviousTotal.MicroUnits)
         {
             return RefuseVoucher(
                 meter.StreamId,

@@ -26,7 +26,7 @@ internal sealed partial record PayeeChannelState
         {
             // A payment at one price cannot be reused for a more expensive call.
             return !before.IsVoided && before.CumulativeMicro == cumulative && accept.Price.MicroUnits <= before.PriceMicro
-                ? new PayeeDecision(null, Accepted(accept.RequestId, repeated: true, before.IsDelivered) with { IsFromBefore = !before.IsRecent })
+                ? new PayeeDecision(null, Accepted(accept.RequestId, repeated: true, before.IsDelivered) with { WasPaidBeforeRecovery = !before.IsRecent })
                 : RefuseVoucher(
                     accept.RequestId,
                     ErrorCodes.Conflict,
@@ -75,13 +75,13 @@ internal sealed partial record PayeeChannelState
             accept.Memo
         )
         {
-            ForRun = accept.ForRun,
+            ForRun = accept.IsForToolRun,
             Tool = accept.Tool,
         };
         return new PayeeDecision(taken, Apply(taken).Accepted(accept.RequestId, repeated: false, wasDelivered: false));
     }
 
-    public PayeeDecision Decide(PayeeChannelCommands.Take take)
+    public PayeeDecision Decide(PayeeChannelCommands.AddToBalance take)
     {
         if (Terms is null || take.PayerId != PayerPeerId)
         {

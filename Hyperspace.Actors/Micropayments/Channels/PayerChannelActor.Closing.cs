@@ -39,7 +39,7 @@ internal sealed partial class PayerChannelActor
             Self,
             new PayerChannelCommands.Pay(send.ChannelKey, send.RequestId, send.Amount, own, new IdentityBinding(), send.SessionId, send.Memo)
             {
-                FromDeposit = true,
+                IsDepositOnly = true,
             }
         );
 
@@ -47,7 +47,7 @@ internal sealed partial class PayerChannelActor
         var sending =
             send.SessionId is null ? SendAsync(self, pay, pay)
             : State.VoucherOf(send.RequestId) is { } known
-                ? known.PriceMicro == send.Amount.MicroUnits ? SendAsync(self, pay, new PayerChannelCommands.Repeat(send.ChannelKey, send.RequestId))
+                ? known.PriceMicro == send.Amount.MicroUnits ? SendAsync(self, pay, new PayerChannelCommands.GetVoucher(send.ChannelKey, send.RequestId))
                     : Task.FromResult<object>(PayerChannelState.OtherPrice(send.RequestId))
             : new SessionPayment(send, _registry, _payer.Time, PayAsync).RunAsync();
         sending.PipeTo(Sender, Self);

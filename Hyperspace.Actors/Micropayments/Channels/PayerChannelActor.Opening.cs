@@ -150,7 +150,7 @@ internal sealed partial class PayerChannelActor
     {
         try
         {
-            if (await list.Ask<object>(new ChannelListCommands.ListPayer(key), ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal unlisted)
+            if (await list.Ask<object>(new ChannelListCommands.AddPayer(key), ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal unlisted)
             {
                 return new NotOpened(unlisted, ByPayee: false);
             }

@@ -94,7 +94,7 @@ internal sealed partial class PayerChannelActor
 
         var listed = await _registry
             .Get<ActorKeys.Channels>()
-            .Ask<object>(new ChannelListCommands.ListPayer(state.ChannelKey), ChannelLimits.AskTimeout)
+            .Ask<object>(new ChannelListCommands.AddPayer(state.ChannelKey), ChannelLimits.AskTimeout)
             .ConfigureAwait(false);
         return listed is Refusal refusal ? new ChannelsReported(query, null, refusal.Message) : new ChannelsReported(query, reply, null);
     }

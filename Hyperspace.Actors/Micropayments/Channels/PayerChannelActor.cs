@@ -40,7 +40,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
         _signer = new VoucherSigner(payer.Identity.Wallet);
         _waiting = new WaitingPayments(payer.Time, payer.Times.MaxWait);
         Command<PayerChannelCommands.Pay>(pay => Pay(pay, Sender));
-        Command<PayerChannelCommands.Repeat>(repeat => CommitAndTell(null, Repeated(repeat.RequestId)));
+        Command<PayerChannelCommands.GetVoucher>(repeat => CommitAndTell(null, Repeated(repeat.RequestId)));
         Command<PayerChannelCommands.ReportOutcome>(ReportOutcome);
         Command<MeteringCommands.Raise>(Raise);
         Command<MeteringCommands.EndStream>(EndStream);
@@ -210,7 +210,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
                             pay.RequestId,
                             new VoucherTimeout(_payer.Times.MinBackoff)
                             {
-                                Due = _payer.Time.GetTimestamp() + Ticks(pay.Streams ? _payer.Times.MaxStream : _payer.Times.MaxFlight),
+                                Due = _payer.Time.GetTimestamp() + Ticks(pay.IsStream ? _payer.Times.MaxStream : _payer.Times.MaxFlight),
                             }
                         );
                         StartSweeping();

@@ -66,8 +66,8 @@ internal static class PayerChannelJournal
                         m.RequestId,
                         m.AmountMicro,
                         m.Record,
-                        SessionId.Of(ChannelJournal.OrNull(m.SessionId)),
-                        ChannelId.Of(ChannelJournal.OrNull(m.EarlierChannelId))
+                        SessionId.FromNullable(ChannelJournal.OrNull(m.SessionId)),
+                        ChannelId.FromNullable(ChannelJournal.OrNull(m.EarlierChannelId))
                     )
             )
             .Map<PayerChannelEvents.RefundAwaited, Journal.RefundAwaited>("refund-awaited:1", ToMessage, ToRecord)
@@ -109,12 +109,12 @@ internal static class PayerChannelJournal
         };
 
     private static PayerChannelEvents.VoucherIssued ToRecord(Journal.VoucherIssued m) =>
-        new(m.RequestId, m.PriceMicro, m.CumulativeMicro, SessionId.Of(ChannelJournal.OrNull(m.SessionId)), ChannelJournal.OrNull(m.Memo));
+        new(m.RequestId, m.PriceMicro, m.CumulativeMicro, SessionId.FromNullable(ChannelJournal.OrNull(m.SessionId)), ChannelJournal.OrNull(m.Memo));
 
     private static Journal.RefundAwaited ToMessage(PayerChannelEvents.RefundAwaited e) =>
         new() { RequestId = e.RequestId, SessionId = e.SessionId?.Value ?? "" };
 
-    private static PayerChannelEvents.RefundAwaited ToRecord(Journal.RefundAwaited m) => new(m.RequestId, SessionId.Of(ChannelJournal.OrNull(m.SessionId)));
+    private static PayerChannelEvents.RefundAwaited ToRecord(Journal.RefundAwaited m) => new(m.RequestId, SessionId.FromNullable(ChannelJournal.OrNull(m.SessionId)));
 
     private static Journal.PayerSnapshot ToMessage(PayerChannelSnapshot snapshot)
     {

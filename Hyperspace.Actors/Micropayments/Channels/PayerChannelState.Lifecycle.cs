@@ -80,11 +80,11 @@ internal sealed partial record PayerChannelState
                 null,
                 new Refusal(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount.")
             ),
-            { FromMicro: { } from } when ToppingUpMicro == 0 && from != DepositMicro => (
+            { ExpectedDepositMicro: { } from } when ToppingUpMicro == 0 && from != DepositMicro => (
                 null,
                 new Refusal(ErrorCodes.Conflict, $"The deposit was increased to {Micro(DepositMicro)} by another top-up. Try again if that is not enough.")
             ),
-            _ when ToppingUpMicro > 0 && (topUp.FromMicro is not null || ToppingUpMicro != topUp.DepositMicro) => (
+            _ when ToppingUpMicro > 0 && (topUp.ExpectedDepositMicro is not null || ToppingUpMicro != topUp.DepositMicro) => (
                 null,
                 new Refusal(ErrorCodes.Conflict, $"A top-up to {Micro(ToppingUpMicro)} is already in progress. Wait for it to complete.")
             ),

@@ -86,7 +86,7 @@ internal sealed partial record PayerChannelState
         }
 
         return !InFlight.IsEmpty ? new PayDecision.Wait()
-            : pay.FromDeposit
+            : pay.IsDepositOnly
                 ? Refuse(ErrorCodes.PaymentOverDeposit, $"The channel has only {Micro(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel.")
             : new PayDecision.AskCredit();
     }
@@ -192,7 +192,7 @@ internal sealed partial record PayerChannelState
             return (null, new Refusal(ErrorCodes.Conflict, $"No payment for {raise.RequestId} is in flight. Start the stream first."));
         }
 
-        if (raise.By.Currency != Currency || raise.By.IsZero)
+        if (raise.Increment.Currency != Currency || raise.Increment.IsZero)
         {
             return (null, new Refusal(ErrorCodes.InvalidAmount, $"The increase of a stream payment must be in {Currency} and greater than zero."));
         }
@@ -206,16 +206,16 @@ internal sealed partial record PayerChannelState
         }
 
         var promised = AcceptedMicro + InFlightMicro;
-        return promised > DepositMicro || raise.By.MicroUnits > DepositMicro - promised
+        return promised > DepositMicro || raise.Increment.MicroUnits > DepositMicro - promised
             ? (
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
-                    $"The stream needs {raise.By} more, but the channel has only {Micro(DepositMicro - Math.Min(promised, DepositMicro))} remaining. "
+                    $"The stream needs {raise.Increment} more, but the channel has only {Micro(DepositMicro - Math.Min(promised, DepositMicro))} remaining. "
                         + $"Top up the channel before starting a stream of this length."
                 )
             )
-            : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.By.MicroUnits, promised + raise.By.MicroUnits), null);
+            : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.Increment.MicroUnits, promised + raise.Increment.MicroUnits), null);
     }
 
     /// <summary>Returns the event that resolves an in-flight stream at its final cost, or null if the stream is not in flight.</summary>

@@ -33,9 +33,9 @@ internal sealed class SessionPayment(PayerChannelCommands.Send send, IReadOnlyAc
         // The reservation ID is also the channel's request ID, so each can be looked up from the other.
         for (var requestId = send.RequestId; ; requestId = Guid.CreateVersion7().ToString("N"))
         {
-            switch (await AskAsync(new SessionCommands.Recall(_session, send.RequestId, _operation, _input)).ConfigureAwait(false))
+            switch (await AskAsync(new SessionCommands.LookUpIdempotencyKey(_session, send.RequestId, _operation, _input)).ConfigureAwait(false))
             {
-                case Recalled { ReservationId: not null } paid:
+                case IdempotencyLookupResult { ReservationId: not null } paid:
                     return new PaymentStatus(send.RequestId, PaymentOutcome.Accepted, paid.Cost);
                 case Refusal refusal:
                     return refusal;

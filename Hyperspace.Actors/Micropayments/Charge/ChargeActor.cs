@@ -105,7 +105,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             {
                 _registry
                     .Get<ActorKeys.ChargedPayers>()
-                    .Ask<object>(new ChargedPayerCommands.List(_state.PayerKey), ListTimeout)
+                    .Ask<object>(new ChargedPayerCommands.Add(_state.PayerKey), ListTimeout)
                     .PipeTo(Self, success: answer => new Listed(answer is ChargedPayerListed), failure: _ => new Listed(false));
             }
 
@@ -135,7 +135,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     {
         var now = DateTimeOffset.FromUnixTimeMilliseconds(_time.GetUtcNow().ToUnixTimeMilliseconds());
         var decision = _state.Decide(accept, _options, now);
-        if (decision.Reply is ChargeAccepted { WasServed: false, WasGivenBack: false } accepted)
+        if (decision.Reply is ChargeAccepted { WasServed: false, WasRefunded: false } accepted)
         {
             _state = _state with { InService = _state.InService.Add(accepted.PaymentId) };
         }

@@ -190,11 +190,11 @@ internal sealed record ChargeState(PayerKey PayerKey)
         }
 
         var accepted = new ChargeEvents.Accepted(authorization, accept.Fingerprint, accept.IdempotencyKey, now) { Tool = accept.Tool };
-        return new ChargeDecision(accepted, new ChargeAccepted(PayerKey, authorization.PaymentId, Repeated: false, WasServed: false));
+        return new ChargeDecision(accepted, new ChargeAccepted(PayerKey, authorization.PaymentId, IsDuplicate: false, WasServed: false));
     }
 
     private ChargeAccepted Known(ChargePayment payment) =>
-        new(PayerKey, payment.Authorization.PaymentId, Repeated: true, payment.IsServed) { WasGivenBack = payment.Settlement == SettlementStatus.GivenBack };
+        new(PayerKey, payment.Authorization.PaymentId, IsDuplicate: true, payment.IsServed) { WasRefunded = payment.Settlement == SettlementStatus.GivenBack };
 
     public ChargeDecision Decide(ChargeCommands.Served served)
     {

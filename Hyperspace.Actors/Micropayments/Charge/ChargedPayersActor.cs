@@ -32,7 +32,7 @@ internal sealed class ChargedPayersActor : JournaledActor
     {
         Recover<ChargedPayerEvents.Listed>(e => _payers.Add(e.PayerKey));
         Recover<ChargedPayerEvents.Removed>(e => _payers.Remove(e.PayerKey));
-        Command<ChargedPayerCommands.List>(list =>
+        Command<ChargedPayerCommands.Add>(list =>
             PersistAndReply(list.PayerKey, _payers.Contains(list.PayerKey) ? null : new ChargedPayerEvents.Listed(list.PayerKey))
         );
         Command<ChargedPayerCommands.Remove>(remove =>

@@ -74,7 +74,7 @@ internal sealed partial class LedgerActor
         var messages = SettlementRecords
             .Seal(_services.Identity, round, _services.Clock)
             .SelectMany(part =>
-                new[] { Topics.SettlementsOf(RoundState.NameOf(round.StartMs)), Topics.Settlements }.Select(topic => new GossipCommands.Publish(
+                new[] { Topics.SettlementsFor(RoundState.NameOf(round.StartMs)), Topics.Settlements }.Select(topic => new GossipCommands.Publish(
                     topic,
                     part.Bytes.ToArray()
                 ))

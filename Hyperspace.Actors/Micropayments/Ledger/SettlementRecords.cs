@@ -41,7 +41,7 @@ public static class SettlementRecords
     private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedSettlement? heard)
     {
         heard = Read(data, now, out _);
-        return heard is not null && (topic == Topics.Settlements || topic == Topics.SettlementsOf(RoundState.NameOf((long)heard.Content.RoundMs)))
+        return heard is not null && (topic == Topics.Settlements || topic == Topics.SettlementsFor(RoundState.NameOf((long)heard.Content.RoundMs)))
             ? Validation.Accept
             : Validation.Reject;
     }

@@ -107,7 +107,7 @@ internal sealed class TokenMeter(
                     yield return new MeteredEvent.Paid(held[..count], _paid, costOf(_paid), accepted.Accepted, accepted.Spent);
                     held.RemoveRange(0, count);
                     break;
-                case VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Required: { } required, Standing: { } standing }:
+                case VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Required: { } required, Channel: { } standing }:
                     yield return new MeteredEvent.VoucherNeeded(required, standing.Accepted, standing.Deposit);
                     var next = required - standing.Spent;
                     var waited = await AskAsync(
@@ -137,7 +137,7 @@ internal sealed class TokenMeter(
     {
         // Ignores the stream's cancellation: the payment may already be persisted, so its outcome must be reported.
         var reply = await MeterAsync(count).ConfigureAwait(false);
-        if (count > 1 && reply is VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Standing: { } standing })
+        if (count > 1 && reply is VoucherRefused { Code: ErrorCodes.PaymentInsufficient, Channel: { } standing })
         {
             var affordable = Math.Max(1, Affordable(costOf(_paid) + (standing.Accepted - standing.Spent), count - 1));
             return (await MeterAsync(affordable).ConfigureAwait(false), affordable);

@@ -127,7 +127,7 @@ internal static class PlanReader
 
         foreach (var step in steps)
         {
-            if (KnownNames.Refuse(step.After, ids, "step") is { } unknown)
+            if (NameSuggestions.Validate(step.After, ids, "step") is { } unknown)
             {
                 throw new JsonException($"{at}, step '{step.Id}': {unknown}");
             }
@@ -145,7 +145,7 @@ internal static class PlanReader
 
     private static void Refuse(JsonObject node, string[] known, string at)
     {
-        if (KnownNames.Refuse(node.Select(m => m.Key), known, "field", at + ".") is { } unknown)
+        if (NameSuggestions.Validate(node.Select(m => m.Key), known, "field", at + ".") is { } unknown)
         {
             throw new JsonException(unknown);
         }

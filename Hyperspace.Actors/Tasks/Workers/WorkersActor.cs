@@ -36,21 +36,21 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         (_services, _network, _random) = (services, network, random);
         Receive<WorkerCommands.Serve>(Serve);
         Receive<Registered>(OnRegistered);
-        Receive<WorkerCommands.Ask>(ask => Sender.Tell(_state.WhyBusy(ask.TaskType) ?? (object)new WorkerFree(ask.TaskType)));
+        Receive<WorkerCommands.CheckAvailability>(ask => Sender.Tell(_state.WhyBusy(ask.TaskType) ?? (object)new WorkerAvailable(ask.TaskType)));
         Receive<WorkerCommands.Assign>(Assign);
         Receive<WorkerCommands.Cancel>(cancel =>
         {
             _state = _state.Cancel(cancel);
             Cancel(_state.FindAsked(cancel.Peer, cancel.WorkId));
         });
-        Receive<WorkerCommands.Report>(Report);
+        Receive<WorkerCommands.ReportProgress>(Report);
         Receive<GossipReceived>(Answer);
         Receive<GossipSubscribed>(_ => { });
         Receive<WorkerCommands.Complete>(Complete);
         Receive<SessionBegun>(OnSessionBegun);
         Receive<Terminated>(gone => Lose(gone.ActorRef));
         Receive<LeaseExpired>(over => EndLease(over.TaskType));
-        Receive<CheckPart>(_ => Sender.Tell(new PartChecked(null)));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(null)));
         Receive<FindLeft>(_ =>
         {
             _services.AskAsync<ActorKeys.Tools>(new ToolCommands.List(), RegisterTimeout).PipeTo(Self);
@@ -69,13 +69,13 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     {
         if (!TaskTypes.IsTaskType(serve.TaskType))
         {
-            Sender.Tell(TaskTypes.Refuse());
+            Sender.Tell(TaskTypes.CreateRefusal());
             return;
         }
 
-        if (serve.AtOnce is < 1 or > MaxAtOnce)
+        if (serve.MaxConcurrency is < 1 or > MaxAtOnce)
         {
-            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid number of concurrent tasks: expected 1 to {MaxAtOnce}, but got {serve.AtOnce}."));
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid number of concurrent tasks: expected 1 to {MaxAtOnce}, but got {serve.MaxConcurrency}."));
             return;
         }
 
@@ -99,10 +99,10 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         var serve = registered.Serve;
         Timers.Cancel(serve.TaskType);
         Context.Watch(registered.Agent);
-        _state = _state.Serve(new Worker(registered.Agent, serve.TaskType, serve.AtOnce));
+        _state = _state.Serve(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency));
         _prices[serve.TaskType] = serve.Price;
         _services.Registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(Topics.Tasks(serve.TaskType)));
-        registered.Agent.Tell(new Serving(new ToolId(tool.ToolId)));
+        registered.Agent.Tell(new WorkerRegistered(new ToolId(tool.ToolId)));
         StartNext();
     }
 
@@ -125,7 +125,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
-    private void Report(WorkerCommands.Report report)
+    private void Report(WorkerCommands.ReportProgress report)
     {
         if (!_state.Works.TryGetValue(report.WorkId, out var work))
         {
@@ -133,7 +133,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             return;
         }
 
-        Sender.Tell(new WorkNoted(report.WorkId));
+        Sender.Tell(new WorkAcknowledged(report.WorkId));
         if (WorkerInput.OriginOf(work.Asked.Origin) is { Task: { } task, Step: { } step } && PeerId.TryParse(work.Asked.Peer, out var asker))
         {
             if (asker == _network.Self)
@@ -238,7 +238,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     {
         if (_state.Works.TryGetValue(complete.WorkId, out var work))
         {
-            Sender.Tell(new WorkNoted(complete.WorkId));
+            Sender.Tell(new WorkAcknowledged(complete.WorkId));
             End(work, new TaskDone(complete.Output, complete.Error));
         }
         else

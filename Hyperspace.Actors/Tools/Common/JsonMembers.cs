@@ -11,7 +11,7 @@ internal static class JsonMembers
     /// </summary>
     public static Refusal? RefuseOthers(this JsonElement configuration, IReadOnlyCollection<string> known) =>
         configuration.ValueKind != JsonValueKind.Object ? new Refusal(ErrorCodes.InvalidParams, "The provider must be a JSON object.")
-        : KnownNames.Refuse(configuration.EnumerateObject().Select(p => p.Name), known, "parameter", "provider.") is { } unknown
+        : NameSuggestions.Validate(configuration.EnumerateObject().Select(p => p.Name), known, "parameter", "provider.") is { } unknown
             ? new Refusal(ErrorCodes.InvalidParams, unknown)
         : null;
 

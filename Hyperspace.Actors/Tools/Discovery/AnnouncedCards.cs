@@ -50,7 +50,7 @@ internal sealed class AnnouncedCards(PeerServices peer, ToolCatalog catalog, Cap
                     : new Refusal(ErrorCodes.NotFound, $"'{id}' is not an A2A agent, so it has no card.");
             }
 
-            var whole = card.Json is null ? AnnouncedCard.Of(await AskAsync(provider, name, limit.Token).ConfigureAwait(false)) : AnnouncedCard.Of(card.Json);
+            var whole = card.Json is null ? AnnouncedCard.FromJson(await AskAsync(provider, name, limit.Token).ConfigureAwait(false)) : AnnouncedCard.FromJson(card.Json);
             return whole.Sha256 == card.Sha256 && AgentProfile.Read(whole.Json!).Profile is not null
                 ? new AgentCardFound(id, provider.ToString(), whole)
                 : new Refusal(

@@ -82,7 +82,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     private void Gossip()
     {
         var record = _own.Current().Bytes.ToArray();
-        _gossip.Tell(new GossipCommands.Publish(Topics.CapabilitiesOf(_peer.Identity.PeerId.ToString()), record));
+        _gossip.Tell(new GossipCommands.Publish(Topics.CapabilitiesFor(_peer.Identity.PeerId.ToString()), record));
         _gossip.Tell(new GossipCommands.Publish(Topics.Capabilities, record));
     }
 

@@ -64,7 +64,7 @@ internal static class CapabilityGossip
         heard = SignedEnvelope.Open(data, now, out _) switch
         {
             { Type: EnvelopeTypes.Capabilities } envelope
-                when (topic == Topics.Capabilities || topic == Topics.CapabilitiesOf(envelope.Author.ToString()))
+                when (topic == Topics.Capabilities || topic == Topics.CapabilitiesFor(envelope.Author.ToString()))
                     && data.Length <= CapabilityRecords.MaxBytes
                     && CapabilityRecords.Read(envelope, out _) is { } record => new ReceivedCapabilities(envelope, record, null),
             { Type: EnvelopeTypes.CapabilityQuery } envelope when topic == Topics.Capabilities && CapabilityQueries.Read(envelope) is { } query =>

@@ -90,7 +90,7 @@ internal sealed class DiscoveryActor : HandlerActor
         var answer = await _discovery.RunAsync(command, _stopping.Token).ConfigureAwait(false);
         if (answer is DiscoveryResult { Tools.Count: > 0 } result)
         {
-            _prices.Put(result.Tools.Select(tool => (tool.Id, ToolPrice.Of(tool.Definition))));
+            _prices.Put(result.Tools.Select(tool => (tool.Id, ToolPrice.From(tool.Definition))));
         }
 
         return answer;

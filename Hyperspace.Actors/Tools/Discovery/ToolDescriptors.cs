@@ -45,7 +45,7 @@ internal static class ToolDescriptors
             Currency.TryParse(wire.Currency, out var currency)
             && wire.PriceMicro <= Amount.MaxMicroUnits
             && wire.PerTokens <= ToolDefinition.MaxPerTokens
-            && ToolPrice.Of(tool) == new ToolPrice(new Amount(wire.PriceMicro, currency.Value), (int)wire.PerTokens)
+            && ToolPrice.From(tool) == new ToolPrice(new Amount(wire.PriceMicro, currency.Value), (int)wire.PerTokens)
         );
 
     /// <summary>

@@ -73,7 +73,7 @@ internal sealed class InvocationServices(
     public Task<object> AskSessionAsync(ISessionMessage message) => AskAsync<ActorKeys.Sessions>(message, SessionTimeout, "Sessions are not available on this peer.");
 
     /// <summary>Looks up an earlier call by its idempotency key, waiting until the session has its outcome.</summary>
-    public async Task<object> RecallAsync(SessionCommands.Recall recall, TimeSpan timeout) =>
+    public async Task<object> RecallAsync(SessionCommands.LookUpIdempotencyKey recall, TimeSpan timeout) =>
         await AskAsync<ActorKeys.Sessions>(recall, timeout > TimeSpan.Zero ? timeout : SessionTimeout, "Sessions are not available on this peer.")
             .ConfigureAwait(false) switch
         {
@@ -117,7 +117,7 @@ internal sealed class InvocationServices(
     }
 
     /// <summary>Reports the outcome of a remote call to the reputation actor, if this peer has one.</summary>
-    public void Tell(ReputationCommands.Called called)
+    public void Tell(ReputationCommands.CallCompleted called)
     {
         if (registry.TryGet<ActorKeys.Reputation>(out var reputation))
         {

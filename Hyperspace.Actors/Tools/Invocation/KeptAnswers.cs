@@ -21,7 +21,7 @@ internal static class KeptAnswers
                 Error = result.Error ?? "",
                 DurationUs = (ulong)result.Duration.TotalMicroseconds,
                 Blocks = { result.Blocks },
-                LeftOut = result.LeftOut ?? "",
+                LeftOut = result.TruncationNote ?? "",
             },
             Receipt = result.Receipt is not { } receipt
                 ? null
@@ -41,7 +41,7 @@ internal static class KeptAnswers
         return new InvocationResult(run.Ok, run.Content, run.Structured, run.Error, TimeSpan.FromMicroseconds(answer.Outcome.DurationUs), cost, receipt)
         {
             Blocks = run.Blocks,
-            LeftOut = run.LeftOut,
+            TruncationNote = run.LeftOut,
         };
     }
 }

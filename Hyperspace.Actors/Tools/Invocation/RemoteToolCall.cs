@@ -276,11 +276,11 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
             : null;
     }
 
-    protected override async Task<object> FindAnswerAsync(Recalled known, CancellationToken deadline)
+    protected override async Task<object> FindAnswerAsync(IdempotencyLookupResult known, CancellationToken deadline)
     {
         ChannelKey? paidOver = known.ChannelKey is { } channel ? ChannelKey.Parse(channel) : null;
         Voucher? voucher = null;
-        if (known is { ChannelKey: null, Answer: not null })
+        if (known is { ChannelKey: null, Result: not null })
         {
             // The call finished and was free, so no payment would stop the provider from running it again.
             return AlreadyServed(known);
@@ -288,7 +288,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
 
         if (paidOver is { } key)
         {
-            if (await Services.AskChannelAsync(new PayerChannelCommands.Repeat(key, RequestId)).ConfigureAwait(false) is not VoucherSigned signed)
+            if (await Services.AskChannelAsync(new PayerChannelCommands.GetVoucher(key, RequestId)).ConfigureAwait(false) is not VoucherSigned signed)
             {
                 return AlreadyServed(known);
             }
@@ -347,7 +347,7 @@ internal sealed class RemoteToolCall(InvocationServices services, ToolCommands.I
         if ((attempt.WentWell ?? (paid is null ? (bool?)null : false)) is { } ok)
         {
             Services.Tell(
-                new ReputationCommands.Called(
+                new ReputationCommands.CallCompleted(
                     provider.ToString(),
                     ok,
                     paid is { } cost ? new PaidCall(cost, StartedAt, attempt.Proof) : null,

@@ -114,7 +114,7 @@ internal sealed class RemoteToolStream(
         CancellationToken stopping
     )
     {
-        var price = ToolPrice.Of(tool);
+        var price = ToolPrice.From(tool);
         if (Services.Objection(provider, name, price, Command.MaxPrice) is { } objection)
         {
             answer(await RefuseTracedAsync(objection).ConfigureAwait(false));
@@ -164,7 +164,7 @@ internal sealed class RemoteToolStream(
                     ? new MeteringCommands.EndStream(
                         key,
                         RequestId,
-                        new Amount(Math.Min(Math.Max(charged, tool.CostOf(_total).MicroUnits), payment.Allowed.MicroUnits), tool.Price.Currency)
+                        new Amount(Math.Min(Math.Max(charged, tool.GetCost(_total).MicroUnits), payment.Allowed.MicroUnits), tool.Price.Currency)
                     )
                     : new PayerChannelCommands.ReportOutcome(key, RequestId, PaymentOutcome.Unknown)
             )
@@ -271,7 +271,7 @@ internal sealed class RemoteToolStream(
             }
         }
 
-        return await DeliverAsync(tokens.Texts, _total, tool.CostOf(_total), deadline).ConfigureAwait(false) ? null : NobodyReads;
+        return await DeliverAsync(tokens.Texts, _total, tool.GetCost(_total), deadline).ConfigureAwait(false) ? null : NobodyReads;
     }
 
     /// <summary>
@@ -286,8 +286,8 @@ internal sealed class RemoteToolStream(
             && error.Code is ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.ToolFailed;
         if (broken || _total > 0 || !cost.IsZero || error is null)
         {
-            var paid = cost.IsZero ? null : new PaidCall(cost, StartedAt, receipt, InParts: true);
-            Services.Tell(new ReputationCommands.Called(provider.ToString(), !broken && (_total > 0 || cost.IsZero), paid, Command.SessionId));
+            var paid = cost.IsZero ? null : new PaidCall(cost, StartedAt, receipt, IsStream: true);
+            Services.Tell(new ReputationCommands.CallCompleted(provider.ToString(), !broken && (_total > 0 || cost.IsZero), paid, Command.SessionId));
         }
     }
 

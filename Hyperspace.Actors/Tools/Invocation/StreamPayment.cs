@@ -52,14 +52,14 @@ internal sealed class StreamPayment(
     public async Task<object> BeginAsync(PaymentTerms payment, IdentityBinding binding)
     {
         _paidTokens = Payable(terms.TokensAhead);
-        var first = tool.CostOf(_paidTokens);
+        var first = tool.GetCost(_paidTokens);
         if (first.IsZero)
         {
             return new Refusal(ErrorCodes.BudgetExceeded, $"One token costs more than the stream's maxCost of {terms.MaxCost}. Increase maxCost.");
         }
 
         var signed = await services
-            .AskChannelAsync(new PayerChannelCommands.Pay(channelKey, requestId, first, payment, binding, terms.SessionId, Streams: true))
+            .AskChannelAsync(new PayerChannelCommands.Pay(channelKey, requestId, first, payment, binding, terms.SessionId, IsStream: true))
             .ConfigureAwait(false);
         (Allowed, Vouchers) = (first, 1);
         return signed;
@@ -72,7 +72,7 @@ internal sealed class StreamPayment(
         while (Failure is null && (target - _paidTokens >= terms.TokensPerVoucher || (target > _paidTokens && target < received + terms.TokensAhead)))
         {
             var next = Math.Min(target, _paidTokens + terms.TokensPerVoucher);
-            var cost = tool.CostOf(next);
+            var cost = tool.GetCost(next);
             _paidTokens = next;
             if (cost == Allowed)
             {
@@ -141,7 +141,7 @@ internal sealed class StreamPayment(
         while (low < high)
         {
             var middle = low + ((high - low + 1) / 2);
-            (low, high) = tool.CostOf(middle) <= terms.MaxCost ? (middle, high) : (low, middle - 1);
+            (low, high) = tool.GetCost(middle) <= terms.MaxCost ? (middle, high) : (low, middle - 1);
         }
 
         return low;

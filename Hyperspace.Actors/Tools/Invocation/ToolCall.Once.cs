@@ -27,15 +27,15 @@ internal abstract partial class ToolCall
     /// Retrieves the result of the earlier call with id <see cref="RequestId"/> when this peer has not cached it. Returns an <see cref="InvocationResult"/>, or
     /// a refusal if the result is unavailable.
     /// </summary>
-    protected virtual Task<object> FindAnswerAsync(Recalled known, CancellationToken deadline) => Task.FromResult<object>(AlreadyServed(known));
+    protected virtual Task<object> FindAnswerAsync(IdempotencyLookupResult known, CancellationToken deadline) => Task.FromResult<object>(AlreadyServed(known));
 
-    protected static Refusal AlreadyServed(Recalled known) =>
+    protected static Refusal AlreadyServed(IdempotencyLookupResult known) =>
         new(
             ErrorCodes.AlreadyServed,
             $"{MadeBefore(known)}, but its result is no longer stored. The call was not run or charged again. Use a new key to run it again."
         );
 
-    protected static string MadeBefore(Recalled known) =>
+    protected static string MadeBefore(IdempotencyLookupResult known) =>
         "A call with this idempotencyKey was already made" + (known.Cost.IsZero ? "" : $" and cost {known.Cost}");
 
     private CallKey OwnKey => new(services.Catalog.Self.ToString(), RequestId);
@@ -55,16 +55,16 @@ internal abstract partial class ToolCall
     }
 
     /// <summary>Returns an earlier call's result from the session or this process's cache, or null if neither has it.</summary>
-    private InvocationResult? Find(Recalled known)
+    private InvocationResult? Find(IdempotencyLookupResult known)
     {
-        var outcome = known.Answer?.Outcome ?? services.Outcomes.Find(OwnKey, Fingerprint).Outcome;
+        var outcome = known.Result?.Outcome ?? services.Outcomes.Find(OwnKey, Fingerprint).Outcome;
         if (outcome is null)
         {
             return null;
         }
 
         // A refund may have arrived after the result was stored.
-        var receipt = known.Answer?.Receipt;
+        var receipt = known.Result?.Receipt;
         return KeptAnswers.ToResult(new KeptAnswer { Outcome = outcome, Receipt = receipt }, known.Cost) with
         {
             Refunded = outcome.Ok || receipt is null ? default : known.Amount - known.Cost,
@@ -74,7 +74,7 @@ internal abstract partial class ToolCall
     /// <summary>Stores the recovered result of an earlier call in the session, replacing its "lost" status.</summary>
     protected async Task<object> RestoreAsync(InvocationResult result)
     {
-        var restore = new SessionCommands.Restore(command.SessionId, command.IdempotencyKey!, Step(result), Keep(result));
+        var restore = new SessionCommands.RestoreResult(command.SessionId, command.IdempotencyKey!, Step(result), Keep(result));
         await services.AskSessionAsync(restore).ConfigureAwait(false);
         return result;
     }
@@ -84,10 +84,10 @@ internal abstract partial class ToolCall
         do
         {
             switch (
-                await services.RecallAsync(new SessionCommands.Recall(command.SessionId, key, command.ToolId.Value, Fingerprint), Left).ConfigureAwait(false)
+                await services.RecallAsync(new SessionCommands.LookUpIdempotencyKey(command.SessionId, key, command.ToolId.Value, Fingerprint), Left).ConfigureAwait(false)
             )
             {
-                case Recalled { ReservationId: { } requestId } known:
+                case IdempotencyLookupResult { ReservationId: { } requestId } known:
                     RequestId = requestId;
                     answer(Find(known) ?? await FindAnswerAsync(known, deadline).ConfigureAwait(false));
                     return;

@@ -182,7 +182,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         var commit = new SessionCommands.Commit(command.SessionId, RequestId, cost, Step(result))
         {
             MayBeRefunded = mayBeRefunded && !cost.IsZero,
-            Answer = isLost || command.IdempotencyKey is null ? null : Keep(result),
+            Result = isLost || command.IdempotencyKey is null ? null : Keep(result),
         };
 
         // Return the result even if the session could not persist it. The tool ran, and an error would make the caller run it again.
@@ -207,7 +207,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
 
     /// <summary>Converts a tool's result to the call's result.</summary>
     protected InvocationResult ResultOf(ToolRun run, Amount cost, PaymentReceipt? receipt) =>
-        new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt) { Blocks = run.Blocks, LeftOut = run.LeftOut };
+        new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt) { Blocks = run.Blocks, TruncationNote = run.LeftOut };
 
     /// <summary>Polls with exponential backoff until the payee reports this request's payment as accepted or refused.</summary>
     /// <exception cref="OperationCanceledException">This peer is shutting down. The session resolves the payment after the restart.</exception>

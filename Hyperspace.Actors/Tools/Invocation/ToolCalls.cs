@@ -135,7 +135,7 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
     {
         var (started, runner) = (Stopwatch.GetTimestamp(), catalog.Runners.For(tool.Provider));
         var asked = runner.WithCaller(parameters.Length == 0 ? "{}" : parameters, caller);
-        var call = new PricedCall(key, ToolPrice.Of(tool.Definition));
+        var call = new PricedCall(key, ToolPrice.From(tool.Definition));
 
         // The entry point has already decided whether to trace this call.
         var activity = Activity.Current is null ? null : PeerTelemetry.StartTool(tool.Definition.Name);
@@ -180,7 +180,7 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
     /// <summary>Runs a streaming tool, writes its tokens to a queue and completes the queue. Returns the tool's error, or null on success.</summary>
     public async Task<string?> PumpAsync(RegisteredTool tool, string parameters, CallKey key, ChannelWriter<string> queue, CancellationToken cancellationToken)
     {
-        var call = new PricedCall(key, ToolPrice.Of(tool.Definition));
+        var call = new PricedCall(key, ToolPrice.From(tool.Definition));
         string? error = null;
         try
         {
@@ -218,7 +218,7 @@ internal sealed class ToolCalls(Provider peer, ToolCatalog catalog, Action<CallS
             ? null
             : new Refusal(
                 ErrorCodes.PriceChanged,
-                $"'{tool.Name}' now costs {ToolPrice.Of(tool)}, which differs from the agreed price. The voucher was not accepted. Discover the tool again."
+                $"'{tool.Name}' now costs {ToolPrice.From(tool)}, which differs from the agreed price. The voucher was not accepted. Discover the tool again."
             );
 
     /// <summary>Creates a payment challenge with the tool's price and this peer's payment terms.</summary>

@@ -143,7 +143,7 @@ internal sealed partial class ToolInvokeHandler(
             kept = await paidRuns.JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken).ConfigureAwait(false);
         }
 
-        if (kept is null && (paid is { Repeated: true } || before is not null))
+        if (kept is null && (paid is { IsDuplicate: true } || before is not null))
         {
             (kept, isConflict) = await FindPaidAsync(key, fingerprint).ConfigureAwait(false);
             if (isConflict)
@@ -152,7 +152,7 @@ internal sealed partial class ToolInvokeHandler(
                 yield break;
             }
 
-            if (kept is null && (paid is null || paid.WasDelivered || (paid.IsFromBefore && !paidRuns.IsRunning(key))))
+            if (kept is null && (paid is null || paid.WasDelivered || (paid.WasPaidBeforeRecovery && !paidRuns.IsRunning(key))))
             {
                 receipt ??= calls.SealReceipt(call.Caller, request.RequestId, tool.Definition, before!.Value);
 
@@ -254,7 +254,7 @@ internal sealed partial class ToolInvokeHandler(
             var channelId = ChannelIds.ToId(request.Voucher.ChannelId.Span);
             var accept = new PayeeChannelCommands.Accept(channelId, new(call.Caller.ToString()), request.RequestId, request.Voucher, price)
             {
-                ForRun = true,
+                IsForToolRun = true,
                 Tool = request.Tool,
             };
             return await channels.Ask<object>(accept, AcceptTimeout).ConfigureAwait(false);
@@ -277,7 +277,7 @@ internal sealed partial class ToolInvokeHandler(
 
     private static byte[] Refused(VoucherRefused refused)
     {
-        var standing = refused.Standing is { } channel ? ChannelRpc.Standing(channel) : null;
+        var standing = refused.Channel is { } channel ? ChannelRpc.Standing(channel) : null;
         return Frame(
             new ToolInvocationFrame
             {

@@ -200,7 +200,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
     )
     {
         var started = Stopwatch.GetTimestamp();
-        var (total, cost, error, isCostKnown) = (0L, tool.Definition.CostOf(0), (string?)null, true);
+        var (total, cost, error, isCostKnown) = (0L, tool.Definition.GetCost(0), (string?)null, true);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var queue = Channel.CreateBounded<string>(new BoundedChannelOptions(ToolLimits.StreamTokensAhead) { SingleReader = true, SingleWriter = true });
         var pump = calls.PumpAsync(tool, request.Params, new CallKey(caller.ToString(), request.RequestId), queue.Writer, stop.Token);
@@ -289,7 +289,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
                 stream.ChannelId,
                 new(caller.ToString()),
                 requestId,
-                tool.CostOf,
+                tool.GetCost,
                 ToolLimits.VoucherTimeout,
                 stream.Allowance,
                 time,
@@ -302,7 +302,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var (count, nothing) = (0L, tool.CostOf(0));
+        var (count, nothing) = (0L, tool.GetCost(0));
         await foreach (var token in tokens.ReadAllAsync(cancellationToken).ConfigureAwait(false))
         {
             yield return new MeteredEvent.Paid([token], ++count, nothing, nothing, nothing);
@@ -328,7 +328,7 @@ internal sealed class ToolStreamHandler(ToolCalls calls, IReadOnlyActorRegistry 
         };
     }
 
-    private Task<object> TakeAsync(ChannelId channelId, PayerId payer, Voucher voucher) => AskAsync(new PayeeChannelCommands.Take(channelId, payer, voucher));
+    private Task<object> TakeAsync(ChannelId channelId, PayerId payer, Voucher voucher) => AskAsync(new PayeeChannelCommands.AddToBalance(channelId, payer, voucher));
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
     private async Task<object> AskAsync(IPayeeChannelMessage message)

@@ -39,7 +39,7 @@ internal sealed class GatewayRunner(PeerCluster cluster, string type, IToolRunne
             async (asked, stop) =>
             {
                 var (started, provider, definition) = (Stopwatch.GetTimestamp(), asked.Tool.Provider, DefinitionOf(asked.Tool));
-                var call = new PricedCall(new CallKey(asked.Caller, asked.RequestId), ToolPrice.Of(definition));
+                var call = new PricedCall(new CallKey(asked.Caller, asked.RequestId), ToolPrice.From(definition));
                 var run = await catalog.Runners.For(provider).RunAsync(definition, provider.Configuration, asked.Parameters, call, stop).ConfigureAwait(false);
                 return new Ran(run.ToOutcome(Stopwatch.GetElapsedTime(started)));
             }

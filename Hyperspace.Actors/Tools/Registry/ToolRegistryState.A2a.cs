@@ -34,7 +34,7 @@ internal sealed partial record ToolRegistryState
             read.Command.Price
         )
         {
-            Card = AnnouncedCard.Of(read.Json),
+            Card = AnnouncedCard.FromJson(read.Json),
         };
         return Decide(
             new ToolCommands.Register(definition, new ToolProvider(A2aRunner.TypeName, configuration.ToString()))

@@ -79,7 +79,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         ImmutableSortedDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal);
 
     /// <summary>Adds or replaces the description of a skill or agent. Repeating an identical description has no effect.</summary>
-    public ToolDecision Decide(ToolCommands.Describe command)
+    public ToolDecision Decide(ToolCommands.RegisterCapability command)
     {
         var (capability, refusal) = ToolRules.Normalise(new DescribedCapability(command.Type, command.Name, command.Description, command.Tags));
         if (capability is null)
@@ -98,7 +98,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     }
 
     /// <summary>Withdraws a skill, a described agent or an A2A agent.</summary>
-    public ToolDecision Decide(ToolCommands.Withdraw command)
+    public ToolDecision Decide(ToolCommands.UnregisterCapability command)
     {
         if (command.Type == "agent" && Tools.GetValueOrDefault(command.Name) is { Definition.Card: not null })
         {

@@ -78,7 +78,7 @@ internal static class ToolsJournal
                 (int)entry.PerTokens
             )
             {
-                Card = entry.AgentCard.Length > 0 ? AnnouncedCard.Of(entry.AgentCard) : null,
+                Card = entry.AgentCard.Length > 0 ? AnnouncedCard.FromJson(entry.AgentCard) : null,
             },
             new ToolProvider(entry.ProviderType, entry.ProviderConfiguration)
         );

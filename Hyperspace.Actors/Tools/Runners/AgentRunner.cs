@@ -29,11 +29,11 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
     public Refusal? Accept(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        return TaskTypes.IsTaskType(document.RootElement.TextOf("taskType")) ? null : TaskTypes.Refuse();
+        return TaskTypes.IsTaskType(document.RootElement.TextOf("taskType")) ? null : TaskTypes.CreateRefusal();
     }
 
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        await registry.Get<ActorKeys.Workers>().Ask<object>(new WorkerCommands.Ask(TaskTypeOf(configuration)), Timeout, cancellationToken).ConfigureAwait(false)
+        await registry.Get<ActorKeys.Workers>().Ask<object>(new WorkerCommands.CheckAvailability(TaskTypeOf(configuration)), Timeout, cancellationToken).ConfigureAwait(false)
         as Refusal;
 
     public string WithCaller(string parameters, PeerId? caller)

@@ -48,7 +48,7 @@ internal sealed class MemoryStorage(IReadOnlyActorRegistry registry, TimeProvide
         var until = time.GetUtcNow().AddDays(configuration.NumberOf("days", Days, MaxDays));
         var reply = await registry
             .Get<ActorKeys.MemoryHolder>()
-            .Ask<object>(new MemoryCommands.Grant(peer.ToString(), megabytes * 1_048_576L, until), Timeout, cancellationToken)
+            .Ask<object>(new MemoryCommands.GrantQuota(peer.ToString(), megabytes * 1_048_576L, until), Timeout, cancellationToken)
             .ConfigureAwait(false);
         return reply is Refusal refusal
             ? ToolRun.Failure(refusal.Code, refusal.Message)

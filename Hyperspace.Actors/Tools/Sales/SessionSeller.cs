@@ -35,8 +35,8 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
         var definition = tool.Definition;
         var route = new SessionRoute(
             ToolSeller.Prefix + definition.Name + request.Query,
-            definition.CostOf(1),
-            definition.CostOf(SuggestedTokens),
+            definition.GetCost(1),
+            definition.GetCost(SuggestedTokens),
             definition.Description,
             request.PaymentSession is [var hinted] && ChannelIds.IsText(hinted) ? new ChannelId(hinted) : null
         );
@@ -117,7 +117,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
                 {
                     SessionAction.TopUp => new PayeeChannelCommands.TopUp(credential.ChannelId, view.PayerPeerId, view.Deposit.MicroUnits),
                     SessionAction.Close => new PayeeChannelCommands.Close(credential.ChannelId, view.PayerPeerId, credential.Voucher),
-                    _ => new PayeeChannelCommands.Take(credential.ChannelId, view.PayerPeerId, credential.Voucher!),
+                    _ => new PayeeChannelCommands.AddToBalance(credential.ChannelId, view.PayerPeerId, credential.Voucher!),
                 }
             )
             .ConfigureAwait(false);
@@ -179,7 +179,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
                 credential.ChannelId,
                 view.PayerPeerId,
                 Guid.NewGuid().ToString("N"),
-                tool.Definition.CostOf,
+                tool.Definition.GetCost,
                 ToolLimits.VoucherTimeout,
                 null,
                 time,
@@ -211,7 +211,7 @@ internal sealed class SessionSeller(ToolCalls calls, SessionVerifier desk, IRead
             failed = await pump.ConfigureAwait(false);
         }
 
-        calls.Served(tool, view.PayerPeerId, tool.Definition.CostOf(tokens), time.GetElapsedTime(started), error ?? failed);
+        calls.Served(tool, view.PayerPeerId, tool.Definition.GetCost(tokens), time.GetElapsedTime(started), error ?? failed);
         if ((error ?? failed) is { } reason)
         {
             yield return StreamEvents.Error(reason[..Math.Max(0, reason.IndexOf(':', StringComparison.Ordinal))], reason);

@@ -28,7 +28,7 @@ internal sealed partial class ToolSeller
         {
             Outcome = OutcomeCache.ToKeep(call, fingerprint, charged),
         };
-        if (await AskAsync(ended).ConfigureAwait(false) is ChargeEnded { IsGivenBack: false })
+        if (await AskAsync(ended).ConfigureAwait(false) is ChargeEnded { IsRefunded: false })
         {
             return charged;
         }

@@ -124,7 +124,7 @@ internal sealed partial class ToolSeller(
 
         return await TakeAsync(charge, definition.Name, fingerprint, request.IdempotencyKeys is [var key] ? key : null).ConfigureAwait(false) switch
         {
-            ChargeAccepted { WasGivenBack: true } when outcomes.Find(call, fingerprint).Outcome is null => Ask(
+            ChargeAccepted { WasRefunded: true } when outcomes.Find(call, fingerprint).Outcome is null => Ask(
                 PaymentProblem.NotVerified("This payment was refunded after a failed call and cannot be reused. Respond to a new payment challenge."),
                 SaleResponses.GivenBack(charge)
             ),
@@ -205,8 +205,8 @@ internal sealed partial class ToolSeller(
     )
     {
         var call = new CallKey(accepted.PayerKey.Value, accepted.PaymentId);
-        var outcome = (accepted.Repeated ? await outcomes.FindPaidAsync(call, fingerprint).ConfigureAwait(false) : outcomes.Find(call, fingerprint)).Outcome;
-        if (outcome is null && (accepted.WasServed || accepted.WasGivenBack))
+        var outcome = (accepted.IsDuplicate ? await outcomes.FindPaidAsync(call, fingerprint).ConfigureAwait(false) : outcomes.Find(call, fingerprint)).Outcome;
+        if (outcome is null && (accepted.WasServed || accepted.WasRefunded))
         {
             return SaleResponses.Refused(
                 new Refusal(ErrorCodes.AlreadyServed, "This request was already paid for and served, but its result is no longer stored. You were not charged again.")

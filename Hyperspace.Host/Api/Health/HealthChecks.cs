@@ -78,12 +78,12 @@ internal static class HealthChecks
             // Sessions are sharded, and even a session that does not exist responds. In a cluster that session could live on another member, which the peer
             // does not depend on, so probe the shard region instead.
             object question =
-                key != typeof(ActorKeys.Sessions) ? new CheckPart()
+                key != typeof(ActorKeys.Sessions) ? new HealthProbe()
                 : options.Cluster is null ? new SessionCommands.Get(new SessionId("health"))
                 : GetCurrentRegions.Instance;
             return await part.Ask<object>(question, Timeout.InfiniteTimeSpan, stop) switch
             {
-                PartChecked { Problem: { } problem } => HealthCheckResult.Degraded(problem),
+                HealthProbeResult { Problem: { } problem } => HealthCheckResult.Degraded(problem),
                 Refusal { Code: not ErrorCodes.SessionNotFound } refusal => HealthCheckResult.Unhealthy(refusal.Message),
                 _ => HealthCheckResult.Healthy(),
             };

@@ -62,7 +62,7 @@ internal sealed class PeerDiagnosis(
     internal static Finding? Of(McpServerStatus server) =>
         server switch
         {
-            { WantsCredentials: true } => Findings.Broken(
+            { NeedsCredentials: true } => Findings.Broken(
                 "mcp",
                 $"MCP server '{server.Name}' rejected the configured credentials. The token has probably expired.",
                 "Run 'hyperspace tools import' again with a new token in --header or --env and the same --tool options."

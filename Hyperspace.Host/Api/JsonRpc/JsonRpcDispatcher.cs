@@ -175,7 +175,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
 
         if (!call.TryGetProperty("params", out var parameters) && call.EnumerateObject().Select(p => p.Name).FirstOrDefault(IsMeantAsParams) is { } misspelled)
         {
-            throw new JsonRpcException(JsonRpcException.InvalidRequest, KnownNames.Refuse([misspelled], ["params"], "member")!);
+            throw new JsonRpcException(JsonRpcException.InvalidRequest, NameSuggestions.Validate([misspelled], ["params"], "member")!);
         }
 
         return
@@ -186,7 +186,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     }
 
     // JSON-RPC allows extra members, but ignoring a misspelled "params" would call the method without parameters.
-    private static bool IsMeantAsParams(string member) => member is not ("jsonrpc" or "method" or "id") && KnownNames.Nearest(member, ["params"]) is not null;
+    private static bool IsMeantAsParams(string member) => member is not ("jsonrpc" or "method" or "id") && NameSuggestions.FindClosest(member, ["params"]) is not null;
 
     [LoggerMessage(EventId = 4001, Level = LogLevel.Error, Message = "Unhandled exception in a local API method.")]
     private partial void LogDefect(Exception exception);

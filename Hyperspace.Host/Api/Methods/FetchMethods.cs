@@ -58,7 +58,7 @@ internal static class FetchMethods
             response.Headers,
             response.Body,
             response.IsBase64,
-            response.IsCut,
+            response.IsTruncated,
             ApiResults.NameOf(response.Payment),
             response.Receipt is { } receipt ? Of(receipt) : null,
             response.IdempotencyKey,

@@ -57,7 +57,7 @@ internal static class LearningMethods
                         new TrajectoryCommands.Curriculum(request.TaskType, request.Limit),
                         cancellationToken: ct
                     );
-                    return ApiResults.Each(curriculum.Goals, g => new Dto.PracticeGoal(g.Goal, g.Input, g.SuccessRate, g.Attempts, g.Value, g.Why, g.Failed));
+                    return ApiResults.Each(curriculum.Goals, g => new Dto.PracticeGoal(g.Goal, g.Input, g.SuccessRate, g.Attempts, g.Value, g.Why, g.FailedTrajectoryId));
                 }
             ),
             ApiMethod.Of(

@@ -76,8 +76,8 @@ internal static class LedgerMethods
                         cancellationToken: ct
                     );
                     return new Dto.Settlements(
-                        ApiResults.Each(settlements.Own, Of),
-                        ApiResults.Each(settlements.Heard, Of),
+                        ApiResults.Each(settlements.Local, Of),
+                        ApiResults.Each(settlements.Received, Of),
                         ApiResults.Each(settlements.Pairs, Of)
                     );
                 }
@@ -99,7 +99,7 @@ internal static class LedgerMethods
                 (Dto.LedgerReceived request, CancellationToken ct) =>
                     CreditAsync(
                         actors,
-                        new CreditCommands.Record(
+                        new CreditCommands.RecordPayment(
                             Other(request.Peer, self),
                             request.Amount.ToAmount(request.Currency),
                             IsReceived: true,
@@ -113,7 +113,7 @@ internal static class LedgerMethods
                 (Dto.LedgerPaid request, CancellationToken ct) =>
                     CreditAsync(
                         actors,
-                        new CreditCommands.Record(
+                        new CreditCommands.RecordPayment(
                             Other(request.Peer, self),
                             request.Amount.ToAmount(request.Currency),
                             IsReceived: false,
@@ -181,5 +181,5 @@ internal static class LedgerMethods
         );
 
     private static Dto.Credit Of(CreditView credit) =>
-        new(credit.Counterparty, credit.Limit.Currency, Of(credit.Limit), Of(credit.Used), Of(credit.Left), Of(credit.Promised), Of(credit.Position));
+        new(credit.Counterparty, credit.Limit.Currency, Of(credit.Limit), Of(credit.Used), Of(credit.Remaining), Of(credit.Promised), Of(credit.Position));
 }

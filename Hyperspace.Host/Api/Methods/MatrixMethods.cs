@@ -24,7 +24,7 @@ internal static class MatrixMethods
             ApiMethod.Of(
                 async (Dto.MatrixRegister request, CancellationToken ct) =>
                 {
-                    var describe = new ToolCommands.Describe(request.Type, request.Name, request.Description, request.Tags ?? []);
+                    var describe = new ToolCommands.RegisterCapability(request.Type, request.Name, request.Description, request.Tags ?? []);
                     return new Dto.CapabilityName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(describe, cancellationToken: ct)).ToolId);
                 }
             ),
@@ -32,7 +32,7 @@ internal static class MatrixMethods
                 async (Dto.MatrixUnregister request, CancellationToken ct) =>
                     new Dto.CapabilityName(
                         (
-                            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Withdraw(request.Type, request.Name), cancellationToken: ct)
+                            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.UnregisterCapability(request.Type, request.Name), cancellationToken: ct)
                         ).ToolId
                     )
             ),
@@ -40,7 +40,7 @@ internal static class MatrixMethods
                 async (Dto.MatrixFeedback request, CancellationToken ct) =>
                 {
                     var feedback = new MatrixCommands.Feedback(IdOf(request), request.Query ?? request.Result?.Query ?? throw Missing("query"), request.Vote);
-                    return new Dto.Feedback((await actors.AskAsync<ActorKeys.Matrix, MatrixVoteTaken>(feedback, cancellationToken: ct)).Outcomes);
+                    return new Dto.Feedback((await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct)).Outcomes);
                 }
             ),
         ];

@@ -20,7 +20,7 @@ internal static class MemoryMethods
                     var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
                     var command = new MemoryCommands.Store(request.SessionId ?? "", content, request.Shared, request.Tags, request.ExpiresAt, request.Replaces);
                     var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(command, Timeout, ct);
-                    return new Dto.StoredMemory(stored.Id, stored.Copies, stored.Refusal);
+                    return new Dto.StoredMemory(stored.Id, stored.ReplicaCount, stored.Refusal);
                 }
             ),
             ApiMethod.Of(
@@ -86,7 +86,7 @@ internal static class MemoryMethods
                 async (Dto.MemoryGetStatus _, CancellationToken ct) =>
                 {
                     var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), cancellationToken: ct);
-                    return new Dto.MemoryState(status.Own, status.Held, status.Vnodes, status.Holders);
+                    return new Dto.MemoryState(status.LocalNotes, status.StoredRecords, status.Vnodes, status.ReplicaPeers);
                 }
             ),
         ];

@@ -97,7 +97,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
             requestId,
             request.Amount.ToAmount(currency),
             request.Memo,
-            SessionId.Of(request.SessionId),
+            SessionId.FromNullable(request.SessionId),
             new(request.ChannelId)
         );
         var status = await actors.AskAsync<ActorKeys.PayerChannels, PaymentStatus>(send, Payment, cancellationToken);
@@ -121,7 +121,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
     /// <summary>Raises a channel's deposit to the given total, unless the channel has been replaced since it was read.</summary>
     private async Task<Dto.Channel> RaiseAsync(PayerChannelView now, ulong depositMicro, CancellationToken cancellationToken)
     {
-        var topUp = new PayerChannelCommands.TopUp(now.ChannelKey, depositMicro, now.ChannelId) { FromMicro = now.Deposit.MicroUnits };
+        var topUp = new PayerChannelCommands.TopUp(now.ChannelKey, depositMicro, now.ChannelId) { ExpectedDepositMicro = now.Deposit.MicroUnits };
         return ApiResults.Of(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(topUp, now.OnChain ? OnChain : null, cancellationToken));
     }
 

@@ -49,7 +49,7 @@ internal sealed class NodeMethods(
             ApiMethod.Of(
                 async (Dto.NodeConnect request, CancellationToken ct) =>
                     new Dto.DialledPeer(
-                        (await actors.AskAsync<ActorKeys.Connections, Dialled>(new ConnectionCommands.Dial(request.Multiaddr), cancellationToken: ct)).PeerId
+                        (await actors.AskAsync<ActorKeys.Connections, Dialed>(new ConnectionCommands.Dial(request.Multiaddr), cancellationToken: ct)).PeerId
                     )
             ),
         ];

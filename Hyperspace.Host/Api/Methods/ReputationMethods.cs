@@ -24,7 +24,7 @@ internal static class ReputationMethods
                 {
                     var peerId = request.PeerId is { } named ? Peers.Named(named, "peerId") : null;
                     var rated = await actors.AskAsync<ActorKeys.Reputation, PeersRated>(
-                        new ReputationCommands.Rate(peerId, SessionId.Of(request.SessionId), request.RequestId, request.Value),
+                        new ReputationCommands.Rate(peerId, SessionId.FromNullable(request.SessionId), request.RequestId, request.Value),
                         cancellationToken: ct
                     );
                     return new Dto.RatedPeers(rated.Peers, rated.Gossiped);

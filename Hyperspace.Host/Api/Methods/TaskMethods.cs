@@ -61,7 +61,7 @@ internal static class TaskMethods
             ),
             ApiMethod.Of(
                 async (Dto.RecursiveProgress request, CancellationToken ct) =>
-                    await NoteAsync(actors, new WorkerCommands.Report(request.TaskId, request.Progress), ct)
+                    await NoteAsync(actors, new WorkerCommands.ReportProgress(request.TaskId, request.Progress), ct)
             ),
             ApiMethod.Of(
                 async (Dto.RecursiveComplete request, CancellationToken ct) =>
@@ -94,7 +94,7 @@ internal static class TaskMethods
                 JsonOf(step.Output),
                 step.Error,
                 step.Progress,
-                step.Part?.Value
+                step.Subtask?.Value
             ))
         );
 
@@ -143,7 +143,7 @@ internal static class TaskMethods
     }
 
     private static async Task<Dto.NotedTask> NoteAsync(PeerActors actors, object report, CancellationToken cancellationToken) =>
-        new((await actors.AskAsync<ActorKeys.Workers, WorkNoted>(report, cancellationToken: cancellationToken)).WorkId);
+        new((await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId);
 
     private static SessionId? SessionOf(string? id) => id is null ? null : new SessionId(id);
 

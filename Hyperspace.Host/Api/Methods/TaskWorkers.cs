@@ -32,7 +32,7 @@ internal static class TaskWorkers
         {
             IsPriceOmitted = request.Price is null,
         };
-        var served = new TaskCompletionSource<Serving>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var served = new TaskCompletionSource<WorkerRegistered>(TaskCreationOptions.RunContinuationsAsynchronously);
         var topic = Topics.Tasks(request.TaskType);
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
@@ -67,9 +67,9 @@ internal static class TaskWorkers
     /// <summary>Relays tasks of one type to one connected agent.</summary>
     private sealed class WorkerRelay : HandlerActor
     {
-        public WorkerRelay(IActorRef workers, WorkerCommands.Serve serve, INotifications client, TaskCompletionSource<Serving> served)
+        public WorkerRelay(IActorRef workers, WorkerCommands.Serve serve, INotifications client, TaskCompletionSource<WorkerRegistered> served)
         {
-            Receive<Serving>(serving => served.TrySetResult(serving));
+            Receive<WorkerRegistered>(serving => served.TrySetResult(serving));
             Receive<Refusal>(refusal => served.TrySetException(JsonRpcException.Refused(refusal)));
             Receive<TaskAssigned>(task =>
             {

@@ -27,7 +27,7 @@ internal static partial class MisspelledOptions
                 {
                     var isCommand = argument.Arity.MaximumNumberOfValues > 1;
                     result.AddError(
-                        KnownNames.Refuse([unknown.Value], [.. OptionsOf(command)], "option")!
+                        NameSuggestions.Validate([unknown.Value], [.. OptionsOf(command)], "option")!
                             + (isCommand ? $" To pass values that start with a dash, put -- before {argument.Name}." : "")
                     );
                 }
@@ -48,7 +48,7 @@ internal static partial class MisspelledOptions
         // Echo only plain words, because other tokens may be passwords.
         var word = parsed.UnmatchedTokens is [var first, ..] && first.All(c => c is '-' || char.IsAsciiLetterLower(c)) ? first : "";
         var (kind, names) = word.StartsWith('-') ? ("option", OptionsOf(command)) : ("command", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
-        return word.Length > 0 && KnownNames.Nearest(word, names) is { } meant ? $"Unknown {kind} '{word}'. Did you mean '{meant}'?" : null;
+        return word.Length > 0 && NameSuggestions.FindClosest(word, names) is { } meant ? $"Unknown {kind} '{word}'. Did you mean '{meant}'?" : null;
     }
 
     private static IEnumerable<string> OptionsOf(Command command) =>

@@ -40,7 +40,7 @@ internal static class McpInstallCommand
 
                 var known = McpClientConfiguration.All;
                 var configuration = known.FirstOrDefault(c => c.Name == name.ToLowerInvariant())
-                    ?? throw CommandException.Usage(KnownNames.Refuse([name], [.. known.Select(c => c.Name)], "MCP client")!);
+                    ?? throw CommandException.Usage(NameSuggestions.Validate([name], [.. known.Select(c => c.Name)], "MCP client")!);
                 var before = File.Exists(configuration.File) ? await File.ReadAllTextAsync(configuration.File, cancellationToken) : null;
                 var entry = $"  \"hyperspace\": {McpClientConfiguration.Entry(command, arguments).ToJsonString(JsonText.Plain)}";
                 string after;

@@ -97,13 +97,13 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
 
         try
         {
-            StrictJson.Check(line);
+            StrictJson.Validate(line);
             var request = JsonSerializer.Deserialize(line, NetJson.Lines.NetRequest);
             if (request is null)
             {
                 output.Write(new FailureReply("The line is JSON null. Send a JSON object with id and cmd."));
             }
-            else if (request.Unknown is { } others && KnownNames.Refuse(others.Keys, Fields, "field") is { } unknown)
+            else if (request.Unknown is { } others && NameSuggestions.Validate(others.Keys, Fields, "field") is { } unknown)
             {
                 output.Write(new FailureReply(unknown) { Id = request.Id });
             }

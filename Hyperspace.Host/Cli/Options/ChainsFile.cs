@@ -142,7 +142,7 @@ internal static class ChainsFile
         private readonly JsonObject _object = node as JsonObject ?? throw CommandException.Usage($"{path}: expected a JSON object.");
 
         public Part Knows(params string[] members) =>
-            KnownNames.Refuse(_object.Select(m => m.Key), members, "member") is { } unknown ? throw CommandException.Usage($"{path}: {unknown}") : this;
+            NameSuggestions.Validate(_object.Select(m => m.Key), members, "member") is { } unknown ? throw CommandException.Usage($"{path}: {unknown}") : this;
 
         public bool Has(string member) => _object[member] is not null;
 

@@ -48,7 +48,7 @@ internal sealed class ConfigurationFile
         {
             var values =
                 StrictJson.ParseNode(text, Lenient) as JsonObject ?? throw CommandException.Usage($"{source}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
-            return KnownNames.Refuse(values.Select(m => m.Key), Known.Value, "setting") is { } unknown
+            return NameSuggestions.Validate(values.Select(m => m.Key), Known.Value, "setting") is { } unknown
                 ? throw CommandException.Usage($"{source}: {unknown}")
                 : values;
         }

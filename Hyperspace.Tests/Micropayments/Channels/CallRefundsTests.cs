@@ -13,7 +13,7 @@ public class CallRefundsTests
 {
     private static readonly PayeeChannelState Paid = Done(
         ChannelPair.OpenPayee,
-        ChannelPair.OpenPayee.Decide(ChannelPair.Accept("a", 100, 100) with { ForRun = true })
+        ChannelPair.OpenPayee.Decide(ChannelPair.Accept("a", 100, 100) with { IsForToolRun = true })
     );
 
     [Fact]
@@ -26,7 +26,7 @@ public class CallRefundsTests
         Assert.Equal([1, 2], ((CallRefunded)again.Reply).Record);
 
         // The refunded call is not run again, and another call needs no higher voucher.
-        Assert.True(((VoucherAccepted)state.Decide(ChannelPair.Accept("a", 100, 100)).Reply) is { Repeated: true, WasDelivered: true });
+        Assert.True(((VoucherAccepted)state.Decide(ChannelPair.Accept("a", 100, 100)).Reply) is { IsDuplicate: true, WasDelivered: true });
         state = Done(state, state.Decide(ChannelPair.Accept("b", 100, 100)));
         Assert.Equal((100UL, 100UL), (state.SpentMicro, state.AcceptedMicro));
         Assert.Equal(ErrorCodes.PaymentStaleVoucher, ((VoucherRefused)state.Decide(ChannelPair.Accept("c", 100, 100)).Reply).Code);
@@ -70,7 +70,7 @@ public class CallRefundsTests
     {
         Assert.Equal((false, true), Run(Paid));
         var recovered = ChannelPair.OpenPayee with { IsRecovered = true };
-        Assert.Equal((true, false), Run(Done(recovered, recovered.Decide(ChannelPair.Accept("a", 100, 100) with { ForRun = true }))));
+        Assert.Equal((true, false), Run(Done(recovered, recovered.Decide(ChannelPair.Accept("a", 100, 100) with { IsForToolRun = true }))));
         Assert.Equal((false, false), Run(Done(ChannelPair.OpenPayee, ChannelPair.OpenPayee.Decide(ChannelPair.Accept("a", 100, 100)))));
         Assert.Equal((false, false), Run(Done(Paid, Paid.Decide(new PayeeChannelCommands.Delivered(ChannelPair.ChannelId, "a")))));
 

@@ -32,7 +32,7 @@ public class ChannelListStateTests
         Assert.NotNull(state.Decide(more, MaxCreditMicro, owedMicro: 299).Refusal);
         Assert.NotNull(state.Decide(more, MaxCreditMicro, owedMicro: 300).Event);
 
-        var received = new CreditCommands.Record("payer", Amount.MicroUsdc(250), IsReceived: true, Reference: "r");
+        var received = new CreditCommands.RecordPayment("payer", Amount.MicroUsdc(250), IsReceived: true, Reference: "r");
         state = state.Apply(state.Decide(received).Event!);
         Assert.Equal((null, null), state.Decide(received));
         Assert.Equal(ErrorCodes.Conflict, state.Decide(received with { IsReceived = false }).Refusal!.Code);
@@ -73,8 +73,8 @@ public class ChannelListStateTests
     {
         var state = Admit(new ChannelListState(), "a", "payer", 1_000);
         Assert.Equal((null, null), state.Decide(new ChannelListCommands.AdmitPayee(new("a"), "payer", Amount.MicroUsdc(1_000)), MaxCreditMicro));
-        state = state.Apply(state.Decide(new ChannelListCommands.ListPayer(ChannelPair.Key)).Event!);
-        Assert.Equal((null, null), state.Decide(new ChannelListCommands.ListPayer(ChannelPair.Key)));
+        state = state.Apply(state.Decide(new ChannelListCommands.AddPayer(ChannelPair.Key)).Event!);
+        Assert.Equal((null, null), state.Decide(new ChannelListCommands.AddPayer(ChannelPair.Key)));
         Assert.Equal([ChannelPair.Key], state.PayerKeys);
     }
 
@@ -104,7 +104,7 @@ public class ChannelListStateTests
                 .Apply(new ChannelListEvents.PayeeAdmitted(new($"c{i}"), $"p{i}", Amount.MicroUsdc(1)));
         }
 
-        Assert.NotNull(state.Decide(new ChannelListCommands.ListPayer(ChannelPair.Key)).Refusal);
+        Assert.NotNull(state.Decide(new ChannelListCommands.AddPayer(ChannelPair.Key)).Refusal);
         Assert.NotNull(state.Decide(new ChannelListCommands.AdmitPayee(new("one more"), "one more", Amount.MicroUsdc(1)), MaxCreditMicro).Refusal);
     }
 

@@ -57,7 +57,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
 
         // A replay of a request that was served before the restart is recognized and not charged.
         var replay = (VoucherAccepted)await AcceptAsync((await PayAsync("a", 100)).Voucher, "a", 100);
-        Assert.Equal((true, true, 300UL), (replay.Repeated, replay.WasDelivered, replay.Spent.MicroUnits));
+        Assert.Equal((true, true, 300UL), (replay.IsDuplicate, replay.WasDelivered, replay.Spent.MicroUnits));
     }
 
     [Fact]
@@ -87,7 +87,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
                 EngineFixture.Timeout
             );
         Assert.IsType<VoucherAccepted>(
-            await payees.Ask<object>(new PayeeChannelCommands.Take(channel, ChannelPair.PayerId, stream.Voucher), EngineFixture.Timeout)
+            await payees.Ask<object>(new PayeeChannelCommands.AddToBalance(channel, ChannelPair.PayerId, stream.Voucher), EngineFixture.Timeout)
         );
         Assert.IsType<VoucherAccepted>(await MeterAsync(0, 100));
         await Payer.Ask<PaymentStatus>(new MeteringCommands.EndStream(ChannelPair.Key, "s", Amount.MicroUsdc(100)), EngineFixture.Timeout);
@@ -230,9 +230,9 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Broken_stream_is_no_longer_metered_and_the_next_payment_is_accepted_immediately(bool restarts)
     {
-        var paid = await Payer.Ask<VoucherSigned>(Pay("s", 100) with { Streams = true }, EngineFixture.Timeout);
+        var paid = await Payer.Ask<VoucherSigned>(Pay("s", 100) with { IsStream = true }, EngineFixture.Timeout);
         var id = ChannelIds.ToId(paid.Voucher.ChannelId.Span);
-        Assert.IsType<VoucherAccepted>(await AskPayeeAsync(new PayeeChannelCommands.Take(id, ChannelPair.PayerId, paid.Voucher)));
+        Assert.IsType<VoucherAccepted>(await AskPayeeAsync(new PayeeChannelCommands.AddToBalance(id, ChannelPair.PayerId, paid.Voucher)));
         Assert.IsType<VoucherAccepted>(await MeterAsync(0, 40));
         Assert.Equal(new PaymentStatus("s", PaymentOutcome.Accepted, Amount.MicroUsdc(40)), await ReportAsync("s", PaymentOutcome.Unknown));
         if (restarts)
@@ -317,8 +317,8 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         await PayAndServeAsync("r11", 700);
         await _payee.RestartAsync();
         Assert.Equal(ErrorCodes.PaymentOverDeposit, (await Payer.Ask<Refusal>(Pay("r12", 1), EngineFixture.Timeout)).Code);
-        await CreditAsync(new CreditCommands.Record(PayerId, Amount.MicroUsdc(2_000), IsReceived: true, Reference: "1"));
-        await CreditAsync(new CreditCommands.Record(PayerId, Amount.MicroUsdc(2_000), IsReceived: true, Reference: "1"));
+        await CreditAsync(new CreditCommands.RecordPayment(PayerId, Amount.MicroUsdc(2_000), IsReceived: true, Reference: "1"));
+        await CreditAsync(new CreditCommands.RecordPayment(PayerId, Amount.MicroUsdc(2_000), IsReceived: true, Reference: "1"));
         await PayAndServeAsync("r13", 2_000);
         Assert.Equal(ErrorCodes.PaymentOverDeposit, (await Payer.Ask<Refusal>(Pay("r14", 1), EngineFixture.Timeout)).Code);
 
@@ -327,9 +327,9 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         var credit = await CreditAsync(new CreditCommands.Get(PayerId));
         Assert.Equal(
             ("5700", "5700", "0", "0", "5700"),
-            (credit.Limit.Units, credit.Used.Units, credit.Left.Units, credit.Promised.Units, credit.Position.Units)
+            (credit.Limit.Units, credit.Used.Units, credit.Remaining.Units, credit.Promised.Units, credit.Position.Units)
         );
-        Assert.Equal("0", (await CreditAsync(new CreditCommands.SetLimit(PayerId, Currency.Usdc, null))).Left.Units);
+        Assert.Equal("0", (await CreditAsync(new CreditCommands.SetLimit(PayerId, Currency.Usdc, null))).Remaining.Units);
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public class PayeeBalanceTests
         {
             var again = Taken.Decide(Take(cumulative));
             Assert.Null(again.Event);
-            Assert.Equal((true, 300UL), (((VoucherAccepted)again.Reply).Repeated, ((VoucherAccepted)again.Reply).Accepted.MicroUnits));
+            Assert.Equal((true, 300UL), (((VoucherAccepted)again.Reply).IsDuplicate, ((VoucherAccepted)again.Reply).Accepted.MicroUnits));
         }
 
         Assert.Equal(ErrorCodes.PaymentOverDeposit, ((VoucherRefused)Taken.Decide(Take(1_001)).Reply).Code);
@@ -48,7 +48,7 @@ public class PayeeBalanceTests
         var spent = Done(Taken, Taken.Decide(Spend("a", 200)));
         var again = spent.Decide(Spend("a", 200));
         Assert.Null(again.Event);
-        Assert.True(((VoucherAccepted)again.Reply).Repeated);
+        Assert.True(((VoucherAccepted)again.Reply).IsDuplicate);
         Assert.Equal(ErrorCodes.Conflict, ((VoucherRefused)spent.Decide(Spend("a", 1)).Reply).Code);
         Assert.Equal(ErrorCodes.InvalidAmount, ((VoucherRefused)spent.Decide(Spend("b", 0)).Reply).Code);
         Assert.Equal(ErrorCodes.InvalidParams, ((VoucherRefused)spent.Decide(Spend("b", 1) with { Memo = new string('m', 257) }).Reply).Code);
@@ -68,7 +68,7 @@ public class PayeeBalanceTests
         Assert.Equal(ErrorCodes.ChannelNotFound, ((VoucherRefused)closed.Decide(Take(400)).Reply).Code);
         Assert.Equal(ErrorCodes.ChannelNotFound, ((VoucherRefused)closed.Decide(Spend("b", 1)).Reply).Code);
         Assert.Equal(ErrorCodes.ChannelNotFound, ((VoucherRefused)closed.Decide(ChannelPair.Accept("c", 400, 1)).Reply).Code);
-        Assert.True(((VoucherAccepted)closed.Decide(Spend("a", 200)).Reply).Repeated);
+        Assert.True(((VoucherAccepted)closed.Decide(Spend("a", 200)).Reply).IsDuplicate);
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public class PayeeBalanceTests
         );
     }
 
-    private static PayeeChannelCommands.Take Take(ulong cumulativeMicro) => new(ChannelPair.ChannelId, PayerId, ChannelPair.Voucher(cumulativeMicro));
+    private static PayeeChannelCommands.AddToBalance Take(ulong cumulativeMicro) => new(ChannelPair.ChannelId, PayerId, ChannelPair.Voucher(cumulativeMicro));
 
     private static PayeeChannelCommands.Spend Spend(string requestId, ulong amountMicro) =>
         new(ChannelPair.ChannelId, PayerId, requestId, Amount.MicroUsdc(amountMicro));

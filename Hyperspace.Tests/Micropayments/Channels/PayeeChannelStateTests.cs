@@ -17,7 +17,7 @@ public class PayeeChannelStateTests
     {
         var decision = Used.Decide(ChannelPair.Accept("second", 400, 150));
         Assert.Equal(
-            new VoucherAccepted(ChannelPair.ChannelId, "second", Amount.MicroUsdc(400), Amount.MicroUsdc(250), Repeated: false, WasDelivered: false),
+            new VoucherAccepted(ChannelPair.ChannelId, "second", Amount.MicroUsdc(400), Amount.MicroUsdc(250), IsDuplicate: false, WasDelivered: false),
             decision.Reply
         );
         var after = Used.Apply(decision.Event!);
@@ -97,11 +97,11 @@ public class PayeeChannelStateTests
         Assert.Equal(code, refused.Code);
         if (code == ErrorCodes.ChannelNotFound)
         {
-            Assert.Null(refused.Standing);
+            Assert.Null(refused.Channel);
         }
         else
         {
-            Assert.Equal((300UL, 100UL), (refused.Standing!.Accepted.MicroUnits, refused.Standing.Spent.MicroUnits));
+            Assert.Equal((300UL, 100UL), (refused.Channel!.Accepted.MicroUnits, refused.Channel.Spent.MicroUnits));
         }
     }
 
@@ -128,7 +128,7 @@ public class PayeeChannelStateTests
     {
         var again = Used.Decide(ChannelPair.Accept("first", 300, 100));
         Assert.Null(again.Event);
-        Assert.Equal((true, false), (((VoucherAccepted)again.Reply).Repeated, ((VoucherAccepted)again.Reply).WasDelivered));
+        Assert.Equal((true, false), (((VoucherAccepted)again.Reply).IsDuplicate, ((VoucherAccepted)again.Reply).WasDelivered));
 
         var delivered = Used.Apply(Used.Decide(new PayeeChannelCommands.Delivered(ChannelPair.ChannelId, "first")).Event!);
         Assert.True(((VoucherAccepted)delivered.Decide(ChannelPair.Accept("first", 300, 100)).Reply).WasDelivered);

@@ -101,12 +101,12 @@ public class PayerChannelStateTests
     public void Second_top_up_computed_from_the_same_deposit_is_refused()
     {
         var deposit = ChannelPair.OpenPayer.DepositMicro;
-        var first = new PayerChannelCommands.TopUp(ChannelPair.Key, deposit + 100) { FromMicro = deposit };
+        var first = new PayerChannelCommands.TopUp(ChannelPair.Key, deposit + 100) { ExpectedDepositMicro = deposit };
         var begun = ChannelPair.OpenPayer.Decide(first).Event!;
         var rising = ChannelPair.OpenPayer.Apply(begun);
         Assert.Equal(ErrorCodes.Conflict, rising.Decide(first).Refusal?.Code);
         Assert.Equal(ErrorCodes.Conflict, rising.Apply(new PayerChannelEvents.TopUpEnded(deposit + 100)).Decide(first).Refusal?.Code);
-        Assert.Equal((null, null), rising.Decide(first with { FromMicro = null }));
+        Assert.Equal((null, null), rising.Decide(first with { ExpectedDepositMicro = null }));
     }
 
     [Fact]

@@ -17,7 +17,7 @@ namespace Hyperspace.Tests.Micropayments.Channels;
 /// <summary>Tests manual payments from a session with a budget of 1,000, over a channel with a larger deposit.</summary>
 public sealed class SessionPaymentTests : IAsyncLifetime
 {
-    private static readonly SessionId Session = SessionId.Of("ses_pays")!.Value;
+    private static readonly SessionId Session = SessionId.FromNullable("ses_pays")!.Value;
     private readonly LoopbackNetwork _network = new();
     private EngineFixture _payer = null!;
     private EngineFixture _payee = null!;
@@ -45,7 +45,7 @@ public sealed class SessionPaymentTests : IAsyncLifetime
         Assert.Equal(ErrorCodes.BudgetExceeded, ((Refusal)await SendAsync("b", 301)).Code);
         Assert.Equal((700UL, 0UL), await BudgetAsync());
         Assert.Equal((700UL, 1L), await ReceivedAsync());
-        Assert.Equal(ErrorCodes.SessionNotFound, ((Refusal)await SendAsync("c", 1, SessionId.Of("ses_none"))).Code);
+        Assert.Equal(ErrorCodes.SessionNotFound, ((Refusal)await SendAsync("c", 1, SessionId.FromNullable("ses_none"))).Code);
 
         // The exact remainder can be spent, and the trace records both payments.
         Assert.Equal(Paid(300, "d"), await SendAsync("d", 300));
@@ -117,9 +117,9 @@ public sealed class SessionPaymentTests : IAsyncLifetime
     [Fact]
     public async Task Payment_over_the_channel_deposit_releases_its_reservation()
     {
-        await AskSessionAsync(new SessionCommands.Begin(SessionId.Of("ses_rich")!.Value, null, Amount.MicroUsdc(9_000), null));
-        Assert.Equal(ErrorCodes.PaymentOverDeposit, ((Refusal)await SendAsync("a", 4_001, SessionId.Of("ses_rich"))).Code);
-        var budget = (await AskSessionAsync(new SessionCommands.Get(SessionId.Of("ses_rich")!.Value))).Budget;
+        await AskSessionAsync(new SessionCommands.Begin(SessionId.FromNullable("ses_rich")!.Value, null, Amount.MicroUsdc(9_000), null));
+        Assert.Equal(ErrorCodes.PaymentOverDeposit, ((Refusal)await SendAsync("a", 4_001, SessionId.FromNullable("ses_rich"))).Code);
+        var budget = (await AskSessionAsync(new SessionCommands.Get(SessionId.FromNullable("ses_rich")!.Value))).Budget;
         Assert.Equal(Amount.MicroUsdc(9_000), budget.Remaining);
     }
 

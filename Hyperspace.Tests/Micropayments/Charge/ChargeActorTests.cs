@@ -41,15 +41,15 @@ public sealed class ChargeActorTests : IAsyncLifetime
     public async Task Authorization_submitted_concurrently_counts_once_even_after_a_restart()
     {
         var answers = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
-        Assert.Equal((1, 15), (answers.Cast<ChargeAccepted>().Count(a => !a.Repeated), answers.Cast<ChargeAccepted>().Count(a => a.Repeated)));
+        Assert.Equal((1, 15), (answers.Cast<ChargeAccepted>().Count(a => !a.IsDuplicate), answers.Cast<ChargeAccepted>().Count(a => a.IsDuplicate)));
 
         await _engine.RestartAsync();
         answers = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
-        Assert.All(answers, answer => Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), Repeated: true, WasServed: false), answer));
+        Assert.All(answers, answer => Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), IsDuplicate: true, WasServed: false), answer));
         await AskAsync(new ChargeCommands.Served(_payer.Key, Id(1), 200, "h"));
 
         await _engine.RestartAsync();
-        Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), Repeated: true, WasServed: true), await AskAsync(Accept(1, "a")));
+        Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), IsDuplicate: true, WasServed: true), await AskAsync(Accept(1, "a")));
         Assert.Equal(ErrorCodes.Conflict, Assert.IsType<Refusal>(await AskAsync(Accept(1, "another request"))).Code);
         Assert.Equal((1, 1000UL), ((await ViewAsync()).Payments, (await ViewAsync()).Unsettled.MicroUnits));
     }
@@ -164,9 +164,9 @@ public sealed class ChargeActorTests : IAsyncLifetime
     {
         await AskAsync(Accept(1, "a", micro: 300_000));
         var failed = new ChargeCommands.Failed(_payer.Key, Id(1), "TOOL_FAILED: no", 200, "h");
-        Assert.Equal(new ChargeEnded(_payer.Key, Id(1), IsGivenBack: true), await AskAsync(failed));
+        Assert.Equal(new ChargeEnded(_payer.Key, Id(1), IsRefunded: true), await AskAsync(failed));
         await _engine.RestartAsync();
-        Assert.Equal(new ChargeEnded(_payer.Key, Id(1), IsGivenBack: true), await AskAsync(failed));
+        Assert.Equal(new ChargeEnded(_payer.Key, Id(1), IsRefunded: true), await AskAsync(failed));
         Assert.Equal(Amount.MicroUsdc(0), (await ViewAsync()).Unsettled);
         await AskAsync(new ChargeCommands.Settle(_payer.Key));
         await BuyAsync(2, 300_000);

@@ -33,7 +33,7 @@ public class ChargeStateTests
             {
                 var decision = state.Decide(Accept(1, "a", key), Options, Now);
                 Assert.Null(decision.Event);
-                Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), Repeated: true, isServed), decision.Reply);
+                Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), IsDuplicate: true, isServed), decision.Reply);
             }
 
             state = Served(state, 1);
@@ -61,7 +61,7 @@ public class ChargeStateTests
         Assert.Equal(ErrorCodes.Conflict, Refused(state, Accept(1, "b")));
         var decision = state.Decide(Accept(1, "a"), Options, Now);
         Assert.Null(decision.Event);
-        Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), Repeated: true, WasServed: false), decision.Reply);
+        Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), IsDuplicate: true, WasServed: false), decision.Reply);
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public class ChargeStateTests
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a", "k");
         var ended = state.Decide(Failed(1), Now);
-        Assert.Equal(new ChargeEnded(Payer.Key, Id(1), IsGivenBack: true), ended.Reply);
+        Assert.Equal(new ChargeEnded(Payer.Key, Id(1), IsRefunded: true), ended.Reply);
         state = state.Apply(ended.Event!);
         Assert.Equal((0UL, 0UL), (state.UnsettledMicro, state.OwedMicro));
         Assert.Empty(state.Due(Options, Now + TimeSpan.FromDays(1)));
@@ -79,8 +79,8 @@ public class ChargeStateTests
         Assert.Null(state.Decide(new ChargeCommands.Served(Payer.Key, Id(1), 200, "h")).Event);
 
         // The same credential gets the same reply. A new credential makes a new payment.
-        Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false) { WasGivenBack = true }, state.Decide(Accept(1, "a", "k"), Options, Now).Reply);
-        Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false) { WasGivenBack = true }, state.Decide(Accept(1, "a"), Options, Now).Reply);
+        Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false) { WasRefunded = true }, state.Decide(Accept(1, "a", "k"), Options, Now).Reply);
+        Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false) { WasRefunded = true }, state.Decide(Accept(1, "a"), Options, Now).Reply);
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(2), false, false), state.Decide(Accept(2, "a", "k"), Options, Now).Reply);
     }
 
@@ -90,7 +90,7 @@ public class ChargeStateTests
     {
         var served = Served(Accepted(new ChargeState(Payer.Key), 1, "a", "k"), 1);
         var told = served.Decide(Failed(1) with { PayerWasNotified = true }, Now);
-        Assert.True(((ChargeEnded)told.Reply).IsGivenBack);
+        Assert.True(((ChargeEnded)told.Reply).IsRefunded);
         var state = served.Apply(told.Event!);
         Assert.Equal((0UL, 0UL), (state.UnsettledMicro, state.ServedMicro));
         Assert.Empty(state.Due(Options, Now + TimeSpan.FromDays(1)));
@@ -133,7 +133,7 @@ public class ChargeStateTests
 
         // A payer that was notified that nothing was charged is always refunded.
         Buy();
-        Assert.True(((ChargeEnded)state.Decide(Failed(nonce) with { PayerWasNotified = true }, Now.AddHours(25)).Reply).IsGivenBack);
+        Assert.True(((ChargeEnded)state.Decide(Failed(nonce) with { PayerWasNotified = true }, Now.AddHours(25)).Reply).IsRefunded);
 
         void Buy() => state = state.Apply(state.Decide(Accept(++nonce, "a"), Options with { MaxUnsettledMicro = ulong.MaxValue }, Now).Event!);
 
@@ -144,7 +144,7 @@ public class ChargeStateTests
                 Buy();
                 var ended = state.Decide(Failed(nonce), now);
                 state = state.Apply(ended.Event!);
-                if (!((ChargeEnded)ended.Reply).IsGivenBack)
+                if (!((ChargeEnded)ended.Reply).IsRefunded)
                 {
                     return free;
                 }

@@ -76,7 +76,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
                 await _engine.Get<ActorKeys.Channels>().Ask<PeerCredits>(new CreditCommands.Get(ChannelPair.Payer.PeerId.ToString()), EngineFixture.Timeout)
             ).Credits
         );
-        Assert.Equal(("5000000", "310", "4999690", "999690"), (credit.Limit.Units, credit.Used.Units, credit.Left.Units, credit.Promised.Units));
+        Assert.Equal(("5000000", "310", "4999690", "999690"), (credit.Limit.Units, credit.Used.Units, credit.Remaining.Units, credit.Promised.Units));
     }
 
     [Fact]
@@ -112,15 +112,15 @@ public sealed class LedgerActorTests : IAsyncLifetime
         Assert.Equal(ErrorCodes.Conflict, (await AskAsync<Refusal>(new LedgerCommands.CloseRound())).Code);
         await TakeAsync(2);
         Assert.Equal(ErrorCodes.Conflict, (await AskAsync<Refusal>(new LedgerCommands.CloseRound())).Code);
-        await UntilAsync(s => s.Own.Count == 1 && s.Own[0].Published);
-        Assert.Equal([Topics.SettlementsOf(first.Round), Topics.Settlements], _published.Select(p => p.Topic));
+        await UntilAsync(s => s.Local.Count == 1 && s.Local[0].Published);
+        Assert.Equal([Topics.SettlementsFor(first.Round), Topics.Settlements], _published.Select(p => p.Topic));
 
         // The second payment arrived after this period's round was closed, so it belongs to the next round, which the timer closes.
         _time.Advance(_engine.Options.SettlementPeriod * 2);
-        var settlements = await UntilAsync(s => s.Own.Count == 2 && s.Own[0].Published);
-        Assert.Equal(("10", "20"), (settlements.Own[0].Lines.Single().Net.Units, settlements.Own[0].Lines.Single().Position.Units));
-        Assert.True(string.CompareOrdinal(first.Round, settlements.Own[0].Round) < 0);
-        Assert.Single((await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(first.Round))).Own);
+        var settlements = await UntilAsync(s => s.Local.Count == 2 && s.Local[0].Published);
+        Assert.Equal(("10", "20"), (settlements.Local[0].Lines.Single().Net.Units, settlements.Local[0].Lines.Single().Position.Units));
+        Assert.True(string.CompareOrdinal(first.Round, settlements.Local[0].Round) < 0);
+        Assert.Single((await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(first.Round))).Local);
         Assert.Equal(ErrorCodes.InvalidParams, (await AskAsync<Refusal>(new LedgerCommands.GetSettlements("today"))).Code);
 
         var audit = await AskAsync<LedgerAudit>(new LedgerCommands.Audit(null));
@@ -134,7 +134,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
         var answers = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Ledger.Ask<object>(new LedgerCommands.CloseRound(), EngineFixture.Timeout)));
         Assert.Single(answers.OfType<SettlementView>());
         Assert.All(answers.OfType<Refusal>(), refusal => Assert.Equal(ErrorCodes.Conflict, refusal.Code));
-        await UntilAsync(s => s.Own.Single().Published);
+        await UntilAsync(s => s.Local.Single().Published);
         Assert.Equal(2, _published.Count);
         Assert.True((await AskAsync<LedgerAudit>(new LedgerCommands.Audit(null))).Ok);
     }
@@ -145,10 +145,10 @@ public sealed class LedgerActorTests : IAsyncLifetime
         _meshWorks = false;
         await TakeAsync(1);
         var round = await AskAsync<SettlementView>(new LedgerCommands.CloseRound());
-        Assert.False((await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null))).Own.Single().Published);
+        Assert.False((await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null))).Local.Single().Published);
         await _engine.RestartAsync();
         _meshWorks = true;
-        await UntilAsync(s => s.Own.Single().Published);
+        await UntilAsync(s => s.Local.Single().Published);
         Assert.All(_published, p =>
             Assert.Equal(round.Round, RoundState.NameOf((long)SettlementRecords.Read(p.Data, _time.GetUtcNow(), out _)!.Content.RoundMs))
         );

@@ -118,7 +118,7 @@ public class SettlementRecordsTests
         using var file = LedgerFile.OpenToRead(Path.Combine(journal.Directory, LedgerFile.FileName));
         Assert.Equal(SettlementTable.MaxOfKnown, file.Number("SELECT count(*) FROM heard WHERE known = 1"));
         Assert.Equal(SettlementTable.MaxOfStrangers, file.Number("SELECT count(*) FROM heard WHERE known = 0"));
-        var heard = ledger.Settlements.Read(Round).Heard;
+        var heard = ledger.Settlements.Read(Round).Received;
         Assert.Equal(SettlementTable.MaxHeard, heard.Count);
         Assert.Equal((A, "1"), (heard[0].PeerId, heard[0].Lines[0].Net.Units));
         Assert.Equal(balances.Balances, ledger.Queries.Balances("", "", 10).Balances);

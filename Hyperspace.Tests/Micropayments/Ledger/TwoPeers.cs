@@ -213,7 +213,7 @@ internal sealed class TwoPeers
             Answer();
             foreach (var refund in _refunds)
             {
-                if (Payer.Decide(refund, refund.ToByteString(), SessionId.Of(refund.RequestId.Length % 2 == 0 ? "ses_1" : null)) is { } refunded)
+                if (Payer.Decide(refund, refund.ToByteString(), SessionId.FromNullable(refund.RequestId.Length % 2 == 0 ? "ses_1" : null)) is { } refunded)
                 {
                     Happened(refunded);
                 }
@@ -317,7 +317,7 @@ internal sealed class TwoPeers
                 Amount.MicroUsdc(priceMicro),
                 _terms,
                 _payee.Identity.Binding,
-                SessionId.Of(_requests % 2 == 0 ? "ses_1" : null)
+                SessionId.FromNullable(_requests % 2 == 0 ? "ses_1" : null)
             );
 
         private void Happened(object happened)

@@ -160,7 +160,7 @@ public class MeteringTests
                 (PayeeDecision)(
                     command switch
                     {
-                        PayeeChannelCommands.Take take => state.Decide(take),
+                        PayeeChannelCommands.AddToBalance take => state.Decide(take),
                         MeteringCommands.Meter meter => state.Decide(meter),
                         PayeeChannelCommands.Resolve resolve => state.Decide(resolve),
                         _ => throw new ArgumentException("Unsupported command.", nameof(command)),
@@ -169,7 +169,7 @@ public class MeteringTests
             ).Event!
         );
 
-    private static PayeeChannelCommands.Take Take(ulong cumulative) =>
+    private static PayeeChannelCommands.AddToBalance Take(ulong cumulative) =>
         new(ChannelPair.ChannelId, PayerId, new() { ChannelId = ByteString.Empty, CumulativeMicro = cumulative });
 
     private static MeteringCommands.Meter Meter(string stream, ulong from, ulong total) =>

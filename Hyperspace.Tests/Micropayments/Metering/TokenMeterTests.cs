@@ -119,7 +119,7 @@ public sealed class TokenMeterTests : PatientTestKit
     }
 
     private TokenMeter Meter(ToolDefinition tool, TimeSpan? timeout = null, StreamAllowance? allowance = null) =>
-        new(_channel, ChannelPair.ChannelId, PayerId, "stream", tool.CostOf, timeout ?? TimeSpan.FromSeconds(20), allowance, TimeProvider.System);
+        new(_channel, ChannelPair.ChannelId, PayerId, "stream", tool.GetCost, timeout ?? TimeSpan.FromSeconds(20), allowance, TimeProvider.System);
 
     private async Task<List<MeteredEvent>> RunAsync(ToolDefinition tool, ChannelReader<string> tokens, TimeSpan? timeout = null)
     {
@@ -135,7 +135,7 @@ public sealed class TokenMeterTests : PatientTestKit
     private async Task TakeAsync(ulong cumulative) =>
         Assert.IsType<VoucherAccepted>(
             await _channel.Ask<object>(
-                new PayeeChannelCommands.Take(ChannelPair.ChannelId, PayerId, new() { CumulativeMicro = cumulative }),
+                new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, PayerId, new() { CumulativeMicro = cumulative }),
                 TimeSpan.FromSeconds(10)
             )
         );
@@ -162,7 +162,7 @@ public sealed class TokenMeterTests : PatientTestKit
         public Payee()
         {
             var waiters = new Lazy<BalanceWaiters>(() => new BalanceWaiters(Timers));
-            Receive<PayeeChannelCommands.Take>(take =>
+            Receive<PayeeChannelCommands.AddToBalance>(take =>
             {
                 PersistAndReply(_state.Decide(take));
                 waiters.Value.Answer(_state.Decide);

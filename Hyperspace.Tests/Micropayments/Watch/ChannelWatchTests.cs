@@ -141,7 +141,7 @@ public sealed class ChannelWatchTests
         public async Task TakeAsync(ulong cumulative) =>
             Assert.IsType<VoucherAccepted>(
                 await AskAsync(
-                    new PayeeChannelCommands.Take(
+                    new PayeeChannelCommands.AddToBalance(
                         Id,
                         PayerId,
                         new Voucher

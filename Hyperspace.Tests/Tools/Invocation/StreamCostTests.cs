@@ -59,7 +59,7 @@ public sealed class StreamCostTests : PatientTestKit
             Params = "{}",
             Voucher = ChannelPair.Voucher(100),
             LimitMicro = 100,
-            Agreed = ToolDescriptors.ToWire(ToolPrice.Of(Tool.Definition)),
+            Agreed = ToolDescriptors.ToWire(ToolPrice.From(Tool.Definition)),
         };
         var call = new RpcCall(ChannelPair.Payer.PeerId, RpcMethods.ToolStream, request.ToByteArray(), DateTimeOffset.MaxValue);
         var frames = new List<ToolStreamFrame>();
@@ -76,7 +76,7 @@ public sealed class StreamCostTests : PatientTestKit
         public FailingChannel(string code)
         {
             var state = ChannelPair.OpenPayee;
-            Receive<PayeeChannelCommands.Take>(take => Sender.Tell(state.Decide(take).Reply));
+            Receive<PayeeChannelCommands.AddToBalance>(take => Sender.Tell(state.Decide(take).Reply));
             Receive<PayeeChannelCommands.Get>(get => Sender.Tell(state.Decide(get).Reply));
             Receive<MeteringCommands.Meter>(_ => Sender.Tell(new Refusal(code, "It fails.")));
         }

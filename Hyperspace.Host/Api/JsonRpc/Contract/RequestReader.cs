@@ -38,7 +38,7 @@ internal static class RequestReader
                 }
                 else if (!record.TakenBack.Contains(name) && (path.Length > 0 || name != Meta))
                 {
-                    throw JsonRpcException.BadParams(KnownNames.Refuse([name], [.. record.Members.Select(m => m.Name)], "parameter", prefix)!);
+                    throw JsonRpcException.BadParams(NameSuggestions.Validate([name], [.. record.Members.Select(m => m.Name)], "parameter", prefix)!);
                 }
             }
         }

@@ -78,7 +78,7 @@ public class ExemplarChoiceTests
         string? Failed(params KeptTrajectory[] repairs) =>
             Assert
                 .Single(Curriculum.Of([older, newer, Runs.Kept(1, 1, "yamux", 3), Runs.Kept(1, 1, "yamux", 4), .. repairs], peer => peer == self ? 1 : 0, 10))
-                .Failed;
+                .FailedTrajectoryId;
 
         Assert.Equal(newer.Id, Failed());
         Assert.Equal(newer.Id, Failed(Runs.Repair(1, 0.5, "yamux", newer)));

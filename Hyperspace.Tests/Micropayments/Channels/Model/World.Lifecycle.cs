@@ -117,7 +117,7 @@ internal sealed partial class World
                 new PayeeChannelCommands.Close(ChannelPair.ChannelId, _payerId, Signed(final)) { CallRefundsMicro = refunds },
                 new("payee")
             );
-            if (decision.Reply is VoucherRefused { Required: { } required, Standing: { } standing })
+            if (decision.Reply is VoucherRefused { Required: { } required, Channel: { } standing })
             {
                 refunds = standing.CallRefunds.MicroUnits;
                 final = Payer.FinalMicro(required.MicroUnits, refunds);

@@ -22,7 +22,7 @@ internal sealed partial class World
 
         _payer.Commit(issued, () => _network.Add(() =>
             {
-                var decision = Payee.Decide(new PayeeChannelCommands.Take(ChannelPair.ChannelId, _payerId, Signed(issued.CumulativeMicro)));
+                var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, _payerId, Signed(issued.CumulativeMicro)));
                 _payee.Commit(decision.Event, () =>
                 {
                     if (decision.Reply is VoucherAccepted)
@@ -54,7 +54,7 @@ internal sealed partial class World
         var limit = Payer.InFlight[id].PriceMicro + raised.ByMicro;
         _payer.Commit(raised, () => _network.Add(() =>
             {
-                var decision = Payee.Decide(new PayeeChannelCommands.Take(ChannelPair.ChannelId, _payerId, Signed(raised.CumulativeMicro)));
+                var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, _payerId, Signed(raised.CumulativeMicro)));
                 _payee.Commit(decision.Event, () =>
                 {
                     if (decision.Reply is VoucherAccepted && _streams.Find(stream => stream.Id == id) is { } running)
@@ -71,7 +71,7 @@ internal sealed partial class World
         if (_sent.Count > 0)
         {
             _payee.Commit(
-                Payee.Decide(new PayeeChannelCommands.Take(ChannelPair.ChannelId, _payerId, _sent[_random.Next(_sent.Count)].Voucher)).Event,
+                Payee.Decide(new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, _payerId, _sent[_random.Next(_sent.Count)].Voucher)).Event,
                 () => { }
             );
         }

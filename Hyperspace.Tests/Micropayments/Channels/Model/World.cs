@@ -179,7 +179,7 @@ internal sealed partial class World
         var decision = Payee.Decide(accept);
         _payee.Commit(decision.Event, () =>
         {
-            if (decision.Reply is VoucherAccepted { Repeated: false })
+            if (decision.Reply is VoucherAccepted { IsDuplicate: false })
             {
                 Serve(accept.RequestId, accept.Price.MicroUnits);
                 _running.Add(accept);
@@ -295,7 +295,7 @@ internal sealed partial class World
     {
         var voucher = new Voucher { ChannelId = Id, CumulativeMicro = (ulong)_random.Next(0, 3_000) };
         Assert.Null(Payee.Decide(new PayeeChannelCommands.Accept(ChannelPair.ChannelId, _payerId, $"f{_requests++}", voucher, Amount.MicroUsdc(1))).Event);
-        Assert.Null(Payee.Decide(new PayeeChannelCommands.Take(ChannelPair.ChannelId, new("someone else"), Signed(1))).Event);
+        Assert.Null(Payee.Decide(new PayeeChannelCommands.AddToBalance(ChannelPair.ChannelId, new("someone else"), Signed(1))).Event);
         Assert.Null(Payee.Decide(new PayeeChannelCommands.Close(ChannelPair.ChannelId, _payerId, voucher), new("payee")).Event);
     }
 

@@ -1,57 +1,57 @@
 namespace Hyperspace.Contracts;
 
 /// <summary>Validates user-supplied names against a set of known names and suggests corrections, so that a misspelled name is never silently ignored.</summary>
-public static class KnownNames
+public static class NameSuggestions
 {
-    private const int MaxShown = 64;
+    private const int MaxNameLength = 64;
 
     /// <summary>Returns an error message for the first unknown name, or null if all names are known.</summary>
     /// <param name="given">The names to validate.</param>
     /// <param name="known">The valid names.</param>
     /// <param name="kind">The noun to use in the message, such as "parameter".</param>
     /// <param name="path">The prefix to show before each name, such as "budget.". Empty for top-level names.</param>
-    public static string? Refuse(IEnumerable<string> given, IReadOnlyCollection<string> known, string kind, string path = "") =>
-        given.FirstOrDefault(name => !known.Contains(name)) is { } unknown ? Unknown(unknown, known, kind, path) : null;
+    public static string? Validate(IEnumerable<string> given, IReadOnlyCollection<string> known, string kind, string path = "") =>
+        given.FirstOrDefault(name => !known.Contains(name)) is { } unknown ? FormatUnknownName(unknown, known, kind, path) : null;
 
     /// <summary>Returns the known name that is most similar to <paramref name="name"/>, or null if no name is similar enough.</summary>
-    public static string? Nearest(string name, IEnumerable<string> known)
+    public static string? FindClosest(string name, IEnumerable<string> known)
     {
-        if (name.Length > MaxShown)
+        if (name.Length > MaxNameLength)
         {
             return null;
         }
 
-        var given = Plain(name);
+        var given = Normalize(name);
         return known
-            .Select(candidate => (Name: candidate, Plain: Plain(candidate)))
-            .Select(c => (c.Name, Distance: Edits(given, c.Plain), Most: Math.Max(given.Length, c.Plain.Length), IsPart: IsPart(given, c.Plain)))
+            .Select(candidate => (Name: candidate, Plain: Normalize(candidate)))
+            .Select(c => (c.Name, Distance: GetEditDistance(given, c.Plain), Most: Math.Max(given.Length, c.Plain.Length), IsPart: IsSubstringMatch(given, c.Plain)))
             .Where(c => c.IsPart || c.Distance <= c.Most / 2)
             .OrderBy(c => c.Distance)
             .Select(c => c.Name)
             .FirstOrDefault();
     }
 
-    private static string Unknown(string name, IReadOnlyCollection<string> known, string kind, string path)
+    private static string FormatUnknownName(string name, IReadOnlyCollection<string> known, string kind, string path)
     {
-        var shown = name.Length <= MaxShown ? name : name[..MaxShown] + "…";
-        var there =
-            Nearest(name, known) is { } nearest ? $"Did you mean '{path}{nearest}'?"
+        var displayName = name.Length <= MaxNameLength ? name : name[..MaxNameLength] + "…";
+        var hint =
+            FindClosest(name, known) is { } nearest ? $"Did you mean '{path}{nearest}'?"
             : known.Count == 0 ? "None are accepted."
             : $"Expected one of: {string.Join(", ", known)}.";
-        return $"Unknown {kind} '{path}{shown}'. {there}";
+        return $"Unknown {kind} '{path}{displayName}'. {hint}";
     }
 
     // Ignore differences in naming convention, so that max_price matches maxPrice.
-    private static string Plain(string name) => new([.. name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant)]);
+    private static string Normalize(string name) => new([.. name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant)]);
 
-    private static bool IsPart(string one, string other) =>
+    private static bool IsSubstringMatch(string one, string other) =>
         Math.Min(one.Length, other.Length) > 1 && (one.Contains(other, StringComparison.Ordinal) || other.Contains(one, StringComparison.Ordinal));
 
     /// <summary>
     /// Returns the optimal string alignment distance: the number of insertions, deletions, substitutions and adjacent transpositions that turn one string into
     /// the other.
     /// </summary>
-    private static int Edits(string a, string b)
+    private static int GetEditDistance(string a, string b)
     {
         var costs = new int[a.Length + 1, b.Length + 1];
         for (var i = 0; i <= a.Length; i++)
