@@ -34,7 +34,7 @@ public static class ChainExtensions
             .WithJournalFormat("hyperspace-chain", SerializerIds.Chain, ChainJournal.Format)
             .WithLocalSingleton<ActorKeys.Chain>("chain", (_, _, resolver) =>
                 Supervision.RestartAfterStop(
-                    ActorProps.Of(() =>
+                    ActorProps.Create(() =>
                         new ChainActor(
                             resolver.GetService<IChains>(),
                             resolver.GetService<IEvmNodes>(),

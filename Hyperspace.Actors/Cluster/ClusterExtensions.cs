@@ -75,12 +75,12 @@ internal static class ClusterExtensions
     private static void Start(ActorSystem system, IActorRegistry registry, PeerCluster cluster)
     {
         var (akka, shutdown) = (Akka.Cluster.Cluster.Get(system), CoordinatedShutdown.Get(system));
-        var members = system.ActorOf(ActorProps.Of(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
+        var members = system.ActorOf(ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
         cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
         cluster.Outbound.Start(system);
         if (!cluster.IsGateway)
         {
-            cluster.Reporter = system.ActorOf(ActorProps.Of(() => new ReporterActor(cluster)), "reporter");
+            cluster.Reporter = system.ActorOf(ActorProps.Create(() => new ReporterActor(cluster)), "reporter");
 
             // Drain calls before this member's shards are handed off.
             shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "end-calls", async () =>
@@ -91,7 +91,7 @@ internal static class ClusterExtensions
             return;
         }
 
-        cluster.Gateway = system.ActorOf(ActorProps.Of(() => new GatewayActor(cluster, registry)), GatewayActor.Name);
+        cluster.Gateway = system.ActorOf(ActorProps.Create(() => new GatewayActor(cluster, registry)), GatewayActor.Name);
         akka.Join(akka.SelfAddress);
 
         // No process remains to receive the shards, so skip Akka's graceful leave, which would add a second of downtime.

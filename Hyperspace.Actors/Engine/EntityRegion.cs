@@ -7,18 +7,18 @@ namespace Hyperspace.Actors.Engine;
 /// The single-process equivalent of a shard region. An entity starts when the first message for its id arrives. An entity that requests <see cref="Passivate"/>
 /// is sent its stop message, and messages that arrive while it stops are buffered for its next incarnation.
 /// </summary>
-internal sealed class EntityRegion(Func<string, Props> propsOf, Func<object, string?> idOf) : UntypedActor
+internal sealed class EntityRegion(Func<string, Props> entityProps, Func<object, string?> getEntityId) : UntypedActor
 {
     /// <summary>The prefix of every region's actor name.</summary>
-    public const string Prefix = "entities-";
+    public const string NamePrefix = "entities-";
 
     // The same buffer size as Akka's shard regions.
-    private const int MaxWaiting = 100_000;
+    private const int MaxBufferedMessages = 100_000;
 
     // Keyed by name, because a stopped entity is removed from the children before the Terminated message arrives.
     private readonly Dictionary<string, Queue<(object Message, IActorRef Sender)>> _stopping = new(StringComparer.Ordinal);
-    private IActorRef? _stoppingAll;
-    private int _waiting;
+    private IActorRef? _stopAllSender;
+    private int _bufferedCount;
 
     /// <summary>Stops all entities, as in a shard handoff. The region replies with <see cref="Akka.Done"/> when they have stopped.</summary>
     public sealed record StopAll;
@@ -34,23 +34,23 @@ internal sealed class EntityRegion(Func<string, Props> propsOf, Func<object, str
                 OnStopped(terminated.ActorRef.Path.Name);
                 break;
             case StopAll:
-                _stoppingAll = Sender;
+                _stopAllSender = Sender;
                 foreach (var entity in Context.GetChildren().ToList())
                 {
                     Stop(entity, StopEntity.Instance);
                 }
 
-                AnswerWhenAllStopped();
+                ReplyIfAllStopped();
                 break;
-            case ShardRegion.StartEntity start when _stoppingAll is null:
+            case ShardRegion.StartEntity start when _stopAllSender is null:
                 Deliver(start.EntityId, message: null, Sender);
                 break;
             default:
-                if (idOf(message) is not { Length: > 0 } id)
+                if (getEntityId(message) is not { Length: > 0 } id)
                 {
                     Unhandled(message);
                 }
-                else if (_stoppingAll is null)
+                else if (_stopAllSender is null)
                 {
                     Deliver(id, message, Sender);
                 }
@@ -67,19 +67,19 @@ internal sealed class EntityRegion(Func<string, Props> propsOf, Func<object, str
     private void Deliver(string id, object? message, IActorRef sender)
     {
         var name = Uri.EscapeDataString(id);
-        if (!_stopping.TryGetValue(name, out var waiting))
+        if (!_stopping.TryGetValue(name, out var buffered))
         {
             var entity = Context.Child(name);
-            entity = entity.IsNobody() ? Context.ActorOf(propsOf(id), name) : entity;
+            entity = entity.IsNobody() ? Context.ActorOf(entityProps(id), name) : entity;
             if (message is not null)
             {
                 entity.Tell(message, sender);
             }
         }
-        else if (message is not null && _waiting < MaxWaiting)
+        else if (message is not null && _bufferedCount < MaxBufferedMessages)
         {
-            waiting.Enqueue((message, sender));
-            _waiting++;
+            buffered.Enqueue((message, sender));
+            _bufferedCount++;
         }
         else if (message is not null)
         {
@@ -98,15 +98,15 @@ internal sealed class EntityRegion(Func<string, Props> propsOf, Func<object, str
 
     private void OnStopped(string name)
     {
-        if (!_stopping.Remove(name, out var waiting))
+        if (!_stopping.Remove(name, out var buffered))
         {
             return;
         }
 
-        _waiting -= waiting.Count;
-        while (waiting.TryDequeue(out var next))
+        _bufferedCount -= buffered.Count;
+        while (buffered.TryDequeue(out var next))
         {
-            if (_stoppingAll is null)
+            if (_stopAllSender is null)
             {
                 Deliver(Uri.UnescapeDataString(name), next.Message, next.Sender);
             }
@@ -116,14 +116,14 @@ internal sealed class EntityRegion(Func<string, Props> propsOf, Func<object, str
             }
         }
 
-        AnswerWhenAllStopped();
+        ReplyIfAllStopped();
     }
 
-    private void AnswerWhenAllStopped()
+    private void ReplyIfAllStopped()
     {
         if (_stopping.Count == 0)
         {
-            _stoppingAll?.Tell(Akka.Done.Instance);
+            _stopAllSender?.Tell(Akka.Done.Instance);
         }
     }
 }

@@ -71,16 +71,16 @@ internal sealed class MessageHandlers
 /// <summary>Creates actor props from factory delegates.</summary>
 public static class ActorProps
 {
-    /// <summary>Creates props that call <paramref name="make"/> to create the actor, and again on each restart.</summary>
-    public static Props Of<TActor>(Func<TActor> make)
-        where TActor : ActorBase => Props.CreateBy(new Producer<TActor>(make));
+    /// <summary>Creates props that call <paramref name="factory"/> to create the actor, and again on each restart.</summary>
+    public static Props Create<TActor>(Func<TActor> factory)
+        where TActor : ActorBase => Props.CreateBy(new Producer<TActor>(factory));
 
-    private sealed class Producer<TActor>(Func<TActor> make) : IIndirectActorProducer
+    private sealed class Producer<TActor>(Func<TActor> factory) : IIndirectActorProducer
         where TActor : ActorBase
     {
         public Type ActorType => typeof(TActor);
 
-        public ActorBase Produce() => make();
+        public ActorBase Produce() => factory();
 
         public void Release(ActorBase actor) { }
     }

@@ -7,8 +7,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// The base class of this peer's persistent actors. If a write fails, the waiting caller receives <see cref="Unwritten"/>. Saving a snapshot deletes earlier
-/// snapshots and, unless <see cref="KeepsEvents"/> is true, the events that the snapshot covers.
+/// The base class of this peer's persistent actors. If a write fails, the waiting caller receives <see cref="WriteFailedReply"/>. Saving a snapshot deletes earlier
+/// snapshots and, unless <see cref="RetainsEvents"/> is true, the events that the snapshot covers.
 /// </summary>
 internal abstract class JournaledActor : PersistentActor
 {
@@ -17,7 +17,7 @@ internal abstract class JournaledActor : PersistentActor
 
     // The caller that is waiting for PersistFor, and the number of events not yet written.
     private IActorRef? _replyTo;
-    private int _left;
+    private int _pendingEvents;
 
     /// <summary>Initializes a persistent actor that uses the given journal.</summary>
     /// <param name="persistenceId">The actor's persistence id. It is stored in the journal and must never change.</param>
@@ -28,7 +28,7 @@ internal abstract class JournaledActor : PersistentActor
         JournalPluginId = journal;
         SnapshotPluginId = Journals.SnapshotsOf(journal);
         Recovery = UnwrittenJournals.Of(Context.System).Contains(persistenceId) ? Recovery.None : Recovery.Default;
-        Command<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(Problem)));
+        Command<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(HealthProblem)));
         Command<SaveSnapshotSuccess>(OnSnapshotSaved);
         Command<SaveSnapshotFailure>(failed =>
             Log.Warning(failed.Cause, "Failed to save a snapshot of {0}. Its events are persisted, but recovery will take longer.", PersistenceId)
@@ -44,13 +44,13 @@ internal abstract class JournaledActor : PersistentActor
     public override Recovery Recovery { get; }
 
     /// <summary>Whether events are retained after a snapshot covers them. Return false only if the events are used for nothing but recovery.</summary>
-    protected virtual bool KeepsEvents => true;
+    protected virtual bool RetainsEvents => true;
 
     /// <summary>The reply sent to a caller whose write failed, usually a <see cref="Refusal"/>.</summary>
-    protected abstract object Unwritten { get; }
+    protected abstract object WriteFailedReply { get; }
 
     /// <summary>The problem to report in <see cref="HealthProbeResult"/>, or null if the actor is healthy.</summary>
-    protected virtual string? Problem => null;
+    protected virtual string? HealthProblem => null;
 
     /// <summary>Registers <paramref name="handler"/> for commands of a type.</summary>
     protected void Command<T>(Action<T> handler) => _commands.Add(handler);
@@ -63,23 +63,23 @@ internal abstract class JournaledActor : PersistentActor
     protected sealed override bool ReceiveRecover(object message) => _recovery.Handle(message);
 
     /// <summary>Persists an event. If the write fails, the failure reply goes to <paramref name="replyTo"/> instead of the sender.</summary>
-    protected void PersistFor<TEvent>(IActorRef replyTo, TEvent happened, Action<TEvent> then) => PersistAllFor(replyTo, [happened], then, () => { });
+    protected void PersistFor<TEvent>(IActorRef replyTo, TEvent evt, Action<TEvent> onPersisted) => PersistAllFor(replyTo, [evt], onPersisted, () => { });
 
     /// <summary>
-    /// Persists events atomically and then calls <paramref name="last"/> once. If the write fails, the failure reply goes to <paramref name="replyTo"/> instead
+    /// Persists events atomically and then calls <paramref name="onAllPersisted"/> once. If the write fails, the failure reply goes to <paramref name="replyTo"/> instead
     /// of the sender.
     /// </summary>
-    protected void PersistAllFor<TEvent>(IActorRef replyTo, IReadOnlyCollection<TEvent> events, Action<TEvent> each, Action last)
+    protected void PersistAllFor<TEvent>(IActorRef replyTo, IReadOnlyCollection<TEvent> events, Action<TEvent> onEachPersisted, Action onAllPersisted)
     {
-        var left = events.Count;
-        (_replyTo, _left) = (replyTo, _left + left);
+        var remaining = events.Count;
+        (_replyTo, _pendingEvents) = (replyTo, _pendingEvents + remaining);
         PersistAll(events, written =>
         {
-            Ended();
-            each(written);
-            if (--left == 0)
+            CompletePendingEvent();
+            onEachPersisted(written);
+            if (--remaining == 0)
             {
-                last();
+                onAllPersisted();
             }
         });
     }
@@ -93,15 +93,15 @@ internal abstract class JournaledActor : PersistentActor
         }
     }
 
-    /// <summary>Sends <see cref="Unwritten"/> to the caller that is waiting for the failed write.</summary>
-    protected virtual void Refuse()
+    /// <summary>Sends <see cref="WriteFailedReply"/> to the caller that is waiting for the failed write.</summary>
+    protected virtual void ReplyWriteFailed()
     {
-        (_replyTo ?? Sender).Tell(Unwritten);
+        (_replyTo ?? Sender).Tell(WriteFailedReply);
         if (_replyTo is not null)
         {
             // Akka rejects each event of an atomic write separately. Reply only once.
             _replyTo = ActorRefs.Nobody;
-            Ended();
+            CompletePendingEvent();
         }
     }
 
@@ -109,14 +109,14 @@ internal abstract class JournaledActor : PersistentActor
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
-        Refuse();
+        ReplyWriteFailed();
     }
 
     /// <summary>Handles a journal write failure. Akka stops the actor afterward.</summary>
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistFailure(cause, @event, sequenceNr);
-        Refuse();
+        ReplyWriteFailed();
         PublishStopped();
     }
 
@@ -128,17 +128,17 @@ internal abstract class JournaledActor : PersistentActor
     }
 
     /// <summary>Stops an actor that cannot continue after a failed write.</summary>
-    protected void StopForJournal()
+    protected void StopAfterJournalFailure()
     {
         PublishStopped();
         Context.Stop(Self);
     }
 
-    private void PublishStopped() => Context.System.EventStream.Publish(new StoppedByJournal(Self, Unwritten));
+    private void PublishStopped() => Context.System.EventStream.Publish(new StoppedByJournal(Self, WriteFailedReply));
 
-    private void Ended()
+    private void CompletePendingEvent()
     {
-        if (--_left == 0)
+        if (--_pendingEvents == 0)
         {
             _replyTo = null;
         }
@@ -146,7 +146,7 @@ internal abstract class JournaledActor : PersistentActor
 
     private void OnSnapshotSaved(SaveSnapshotSuccess saved)
     {
-        if (!KeepsEvents)
+        if (!RetainsEvents)
         {
             DeleteMessages(saved.Metadata.SequenceNr);
         }

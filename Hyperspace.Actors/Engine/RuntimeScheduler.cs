@@ -59,42 +59,42 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
 
         // The caller may be handling a request. A timer that captured its execution context would keep the request in memory.
         using AsyncFlowControl? flow = ExecutionContext.IsFlowSuppressed() ? null : ExecutionContext.SuppressFlow();
-        new Due(this, action, interval).Start(delay, cancelable);
+        new ScheduledAction(this, action, interval).Start(delay, cancelable);
     }
 
-    private sealed class Due
+    private sealed class ScheduledAction
     {
         // The maximum delay of a .NET timer, about 49 days. Longer delays are clamped to it.
-        private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
+        private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
         private readonly RuntimeScheduler _scheduler;
         private readonly Action _action;
         private readonly TimeSpan _interval;
         private readonly ITimer _timer;
-        private CancellationTokenRegistration _canceled;
+        private CancellationTokenRegistration _cancellation;
 
-        public Due(RuntimeScheduler scheduler, Action action, TimeSpan interval)
+        public ScheduledAction(RuntimeScheduler scheduler, Action action, TimeSpan interval)
         {
             (_scheduler, _action, _interval) = (scheduler, action, interval);
 
             // Avoid the Timer class, which has a finalizer. Actors start and cancel several timers per call.
-            _timer = TimeProvider.System.CreateTimer(static due => ((Due)due!).Act(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _timer = TimeProvider.System.CreateTimer(static state => ((ScheduledAction)state!).Run(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 
         public void Start(TimeSpan delay, ICancelable? cancelable)
         {
-            _timer.Change(delay < Longest ? delay : Longest, _interval < Longest ? _interval : Longest);
+            _timer.Change(delay < MaxDelay ? delay : MaxDelay, _interval < MaxDelay ? _interval : MaxDelay);
             if (cancelable is not null)
             {
-                _canceled = cancelable.Token.UnsafeRegister(static due => ((Due)due!)._timer.Dispose(), this);
+                _cancellation = cancelable.Token.UnsafeRegister(static state => ((ScheduledAction)state!)._timer.Dispose(), this);
             }
         }
 
-        private void Act()
+        private void Run()
         {
             if (_scheduler._isDisposed || _interval == Timeout.InfiniteTimeSpan)
             {
                 _timer.Dispose();
-                _canceled.Unregister();
+                _cancellation.Unregister();
             }
 
             if (_scheduler._isDisposed)

@@ -8,12 +8,12 @@ namespace Hyperspace.Actors.Engine;
 /// <summary>Helpers for supervising and restarting actors.</summary>
 internal static class Supervision
 {
-    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(20);
     private const double Jitter = 0.2;
-    private const int QuickRestarts = 3;
-    private const int WithoutEnd = -1;
+    private const int MaxImmediateRestarts = 3;
+    private const int UnlimitedRetries = -1;
 
     /// <summary>
     /// Wraps an actor in a backoff supervisor that restarts it whenever it stops. Akka stops a persistent actor whose journal fails and does not restart it by
@@ -21,37 +21,37 @@ internal static class Supervision
     /// </summary>
     /// <param name="actor">The props of the supervised actor.</param>
     /// <param name="name">The name of the actor under its supervisor.</param>
-    /// <param name="whileStopped">The reply to messages that arrive while the actor is stopped.</param>
-    public static Props RestartAfterStop(Props actor, string name, object whileStopped) =>
+    /// <param name="replyWhileStopped">The reply to messages that arrive while the actor is stopped.</param>
+    public static Props RestartAfterStop(Props actor, string name, object replyWhileStopped) =>
         BackoffSupervisor.Props(
-            Backoff.OnStop(actor, name, MinPause, MaxPause, Jitter, WithoutEnd).WithReplyWhileStopped(whileStopped).WithSupervisorStrategy(RestartOrPause())
+            Backoff.OnStop(actor, name, MinBackoff, MaxBackoff, Jitter, UnlimitedRetries).WithReplyWhileStopped(replyWhileStopped).WithSupervisorStrategy(CreateRestartStrategy())
         );
 
     /// <summary>
     /// Creates a strategy that restarts a failed actor immediately but stops it after repeated failures, so that backoff applies. Otherwise a corrupt file, for
     /// example, would flood the log. Akka's own restart limit is not used because it would also end the backoff restarts.
     /// </summary>
-    private static OneForOneStrategy RestartOrPause()
+    private static OneForOneStrategy CreateRestartStrategy()
     {
-        var (last, inRow) = (0L, 0);
+        var (last, consecutiveFailures) = (0L, 0);
         return new OneForOneStrategy(exception =>
         {
-            (inRow, last) = (Environment.TickCount64 - last < MinPause.TotalMilliseconds ? inRow + 1 : 1, Environment.TickCount64);
-            return inRow > QuickRestarts ? Directive.Stop : SupervisorStrategy.DefaultDecider.Decide(exception);
+            (consecutiveFailures, last) = (Environment.TickCount64 - last < MinBackoff.TotalMilliseconds ? consecutiveFailures + 1 : 1, Environment.TickCount64);
+            return consecutiveFailures > MaxImmediateRestarts ? Directive.Stop : SupervisorStrategy.DefaultDecider.Decide(exception);
         });
     }
 
     /// <summary>Delays the peer's startup until an actor has recovered, so that no request is served from an empty state.</summary>
     /// <param name="builder">The actor system's configuration builder.</param>
-    /// <param name="question">A message that the actor replies to after recovery.</param>
-    /// <param name="otherwise">A clause that describes the peer's behavior until the actor has recovered. It is logged if recovery times out.</param>
-    public static AkkaConfigurationBuilder WaitForRecovery<TKey>(this AkkaConfigurationBuilder builder, object question, string otherwise) =>
+    /// <param name="probe">A message that the actor replies to after recovery.</param>
+    /// <param name="consequence">A clause that describes the peer's behavior until the actor has recovered. It is logged if recovery times out.</param>
+    public static AkkaConfigurationBuilder WaitForRecovery<TKey>(this AkkaConfigurationBuilder builder, object probe, string consequence) =>
         builder.AddStartup(
             async (system, registry) =>
             {
                 try
                 {
-                    await registry.Get<TKey>().Ask<object>(question, RecoveryTimeout).ConfigureAwait(false);
+                    await registry.Get<TKey>().Ask<object>(probe, RecoveryTimeout).ConfigureAwait(false);
                 }
                 catch (AskTimeoutException)
                 {
@@ -59,7 +59,7 @@ internal static class Supervision
                         "Recovery of {0} from its journal did not complete within {1} s. Until it completes, {2}.",
                         typeof(TKey).Name,
                         RecoveryTimeout.TotalSeconds,
-                        otherwise
+                        consequence
                     );
                 }
             }

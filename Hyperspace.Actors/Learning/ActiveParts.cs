@@ -15,12 +15,12 @@ internal sealed class ActiveParts
     /// <summary>Starts the actors as children of the actor that owns <paramref name="context"/>, and watches them.</summary>
     public ActiveParts(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
     {
-        Runs = context.Watch(context.ActorOf(ActorProps.Of(() => new TrajectoryActor(taskType, services.Trajectories, services.Trust, registry)), "runs"));
-        Reflector = context.Watch(context.ActorOf(ActorProps.Of(() => new ReflectorActor(services.RunReflector)), "reflector"));
+        Runs = context.Watch(context.ActorOf(ActorProps.Create(() => new TrajectoryActor(taskType, services.Trajectories, services.Trust, registry)), "runs"));
+        Reflector = context.Watch(context.ActorOf(ActorProps.Create(() => new ReflectorActor(services.RunReflector)), "reflector"));
         var (runs, reflector) = (Runs, Reflector);
-        Playbook = context.Watch(context.ActorOf(ActorProps.Of(() => new PlaybookCuratorActor(taskType, services, reflector)), "playbook"));
+        Playbook = context.Watch(context.ActorOf(ActorProps.Create(() => new PlaybookCuratorActor(taskType, services, reflector)), "playbook"));
         var playbook = Playbook;
-        Contexts = context.Watch(context.ActorOf(ActorProps.Of(() => new ContextActor(taskType, services, runs, playbook)), "contexts"));
+        Contexts = context.Watch(context.ActorOf(ActorProps.Create(() => new ContextActor(taskType, services, runs, playbook)), "contexts"));
     }
 
     /// <summary>The actor that holds the working set of runs.</summary>

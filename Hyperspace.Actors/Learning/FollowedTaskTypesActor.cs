@@ -43,7 +43,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
-    protected override object Unwritten =>
+    protected override object WriteFailedReply =>
         new FollowMessages.Refused(
             new Refusal(ErrorCodes.JournalFailed, "Failed to persist the followed task type. Check the disk or the database, then try again.")
         );

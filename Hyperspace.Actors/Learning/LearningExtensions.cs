@@ -66,7 +66,7 @@ public static class LearningExtensions
                         options.Learning.SyncInterval,
                         Random.Shared
                     );
-                    var workingSets = system.ActorOf(ActorProps.Of(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
+                    var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var services = new LearningServices(
                         trajectories,
                         options.Learning,
@@ -75,7 +75,7 @@ public static class LearningExtensions
                         workingSets,
                         trust
                     );
-                    return taskType => ActorProps.Of(() => new TaskTypeActor(taskType, services, registry));
+                    return taskType => ActorProps.Create(() => new TaskTypeActor(taskType, services, registry));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskTypeMessage>(message => message.TaskType)
             )
@@ -84,7 +84,7 @@ public static class LearningExtensions
                 (_, registry, resolver) =>
                 {
                     var time = resolver.GetService<TimeProvider>();
-                    return _ => ActorProps.Of(() => new FollowedTaskTypesActor(registry, time));
+                    return _ => ActorProps.Create(() => new FollowedTaskTypesActor(registry, time));
                 },
                 _ => FollowedTaskTypesActor.EntityId
             )
@@ -95,7 +95,7 @@ public static class LearningExtensions
                     var followed = registry.Get<FollowedTaskTypes>();
                     var network = resolver.GetService<ISwitch>();
                     registry.Register<ActorKeys.Learning>(
-                        system.ActorOf(ActorProps.Of(() => new LearningActor(taskTypes, followed, network, store!)), "learning")
+                        system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, network, store!)), "learning")
                     );
                     resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesSync, TaskTypeSync.Service(taskTypes, followed).Serve);
                 }

@@ -53,7 +53,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         _rate = new AuthorRateLimiter(services.Options.MaxRecordsPerAuthorPerMinute, window: TimeSpan.FromMinutes(1), maxAuthors: 4_096);
         _exchange = Context.Watch(
             Context.ActorOf(
-                ActorProps.Of(() =>
+                ActorProps.Create(() =>
                     new TrajectoryExchangeActor(taskType, services.Trajectories, envelope => TrajectoryTopicValidator.Check(envelope, taskType) == null)
                 ),
                 "exchange"

@@ -80,7 +80,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             {
                 _embeddings = new CapabilityEmbeddings(store, _state.Index, model.NameOfVectors);
                 var begin = BackgroundWork.For(Context.System, typeof(MatrixActor), services.Time);
-                _embedder = Context.ActorOf(ActorProps.Of(() => new EmbedderActor(self, model, begin)), "embedder");
+                _embedder = Context.ActorOf(ActorProps.Create(() => new EmbedderActor(self, model, begin)), "embedder");
             }
             else
             {
@@ -88,8 +88,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             }
         }
 
-        _comparison = Context.ActorOf(ActorProps.Of(() => new AuthorComparisonActor(self, registry, services)), "author-comparison");
-        Context.ActorOf(ActorProps.Of(() => new MatrixSyncActor(self, services)), "sync");
+        _comparison = Context.ActorOf(ActorProps.Create(() => new AuthorComparisonActor(self, registry, services)), "author-comparison");
+        Context.ActorOf(ActorProps.Create(() => new MatrixSyncActor(self, services)), "sync");
 
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MatrixCommands.Search>(search =>

@@ -45,7 +45,7 @@ public static class MatrixExtensions
                     Share = MatrixStore.Shared.WriterFor(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
                 };
                 var matrix = system.ActorOf(
-                    Supervision.RestartAfterStop(ActorProps.Of(() => new MatrixActor(services, registry)), "capabilities", MatrixActor.Unwritten),
+                    Supervision.RestartAfterStop(ActorProps.Create(() => new MatrixActor(services, registry)), "capabilities", MatrixActor.Unwritten),
                     "matrix"
                 );
                 registry.Register<ActorKeys.Matrix>(matrix);

@@ -71,11 +71,11 @@ public static class MemoryExtensions
                     stemmer.Dispose();
                     secret.Dispose();
                 });
-                var holder = system.ActorOf(ActorProps.Of(() => new MemoryHolderActor(services)), "memory-holder");
+                var holder = system.ActorOf(ActorProps.Create(() => new MemoryHolderActor(services)), "memory-holder");
                 registry.Register<ActorKeys.MemoryHolder>(holder);
                 registry.Register<ActorKeys.Memory>(
                     system.ActorOf(
-                        Supervision.RestartAfterStop(ActorProps.Of(() => new MemoryActor(services, holder)), "notes", MemoryActor.Unwritten),
+                        Supervision.RestartAfterStop(ActorProps.Create(() => new MemoryActor(services, holder)), "notes", MemoryActor.Unwritten),
                         "memory"
                     )
                 );

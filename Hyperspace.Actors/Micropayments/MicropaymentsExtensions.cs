@@ -36,7 +36,7 @@ public static class MicropaymentsExtensions
             .WithEntities<ActorKeys.Channels>(
                 "channel-list",
                 (_, registry, resolver) =>
-                    _ => ActorProps.Of(() => new ChannelListActor(registry, resolver.GetService<PeerOptions>(), resolver.GetService<TimeProvider>())),
+                    _ => ActorProps.Create(() => new ChannelListActor(registry, resolver.GetService<PeerOptions>(), resolver.GetService<TimeProvider>())),
                 _ => ChannelListActor.EntityId
             )
             .WithActors(
@@ -79,7 +79,7 @@ public static class MicropaymentsExtensions
                         times,
                         static () => RandomNumberGenerator.GetBytes(32)
                     );
-                    return key => ActorProps.Of(() => new PayerChannelActor(ChannelKey.Parse(key), payer, registry));
+                    return key => ActorProps.Create(() => new PayerChannelActor(ChannelKey.Parse(key), payer, registry));
                 },
                 EntityExtensions.CreateIdExtractor<IPayerChannelMessage>(message => message.ChannelKey.ToString())
             )
@@ -94,7 +94,7 @@ public static class MicropaymentsExtensions
                         resolver.GetService<IChains>(),
                         new EscrowTransactions(registry, resolver.GetService<IChains>(), identity.Wallet)
                     );
-                    return id => ActorProps.Of(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
+                    return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
                 },
                 message => message is ICallCommand call && ChannelIds.IsText(call.EntityId) ? call.EntityId : (message as IPayeeChannelMessage)?.ChannelId.Value
             );

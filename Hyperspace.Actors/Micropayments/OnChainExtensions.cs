@@ -36,7 +36,7 @@ public static class OnChainExtensions
             .WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format)
             .WithLocalSingleton<ActorKeys.Transfers>("channel-transfers", (_, registry, resolver) =>
                 Supervision.RestartAfterStop(
-                    ActorProps.Of(() =>
+                    ActorProps.Create(() =>
                         new TransferActor(
                             registry,
                             resolver.GetService<IChains>(),
@@ -52,7 +52,7 @@ public static class OnChainExtensions
         return options.Chains.Count == 0
             ? builder
             : builder.WithLocalSingleton<ActorKeys.ChannelWatch>("channel-watch", (_, registry, resolver) =>
-                ActorProps.Of(() => new ChannelWatchActor(registry, new PayerId(resolver.GetService<PeerIdentity>().PeerId.ToString()), watch))
+                ActorProps.Create(() => new ChannelWatchActor(registry, new PayerId(resolver.GetService<PeerIdentity>().PeerId.ToString()), watch))
             );
     }
 }

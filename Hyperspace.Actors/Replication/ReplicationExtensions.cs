@@ -53,7 +53,7 @@ internal static class ReplicationExtensions
                 var actors = sets(registry)
                     .ToFrozenDictionary(
                         set => set.Name,
-                        set => system.ActorOf(ActorProps.Of(() => new AntiEntropyActor(set, services)), "records-" + set.Name)
+                        set => system.ActorOf(ActorProps.Create(() => new AntiEntropyActor(set, services)), "records-" + set.Name)
                     );
                 var service = new SyncService<SetSyncRequest, SetSyncReply>(
                     SetSyncRequest.Parser,

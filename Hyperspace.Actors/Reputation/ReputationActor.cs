@@ -86,9 +86,9 @@ internal sealed class ReputationActor : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override bool KeepsEvents => false;
+    protected override bool RetainsEvents => false;
 
-    protected override object Unwritten => JournalFailed;
+    protected override object WriteFailedReply => JournalFailed;
 
     private void Begin()
     {

@@ -41,7 +41,7 @@ public static class ReputationExtensions
                     }
 
                     var gossip = registry.Get<ActorKeys.Gossip>();
-                    var actor = ActorProps.Of(() =>
+                    var actor = ActorProps.Create(() =>
                         new ReputationActor(
                             resolver.GetService<PeerIdentity>(),
                             resolver.GetService<HybridClock>(),

@@ -72,7 +72,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override object Unwritten =>
+    protected override object WriteFailedReply =>
         new Refusal(
             ErrorCodes.JournalFailed,
             "The session could not be persisted, and nothing was done. Check that the disk has free space or that the database is running, then retry."

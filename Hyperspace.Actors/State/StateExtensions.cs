@@ -60,7 +60,7 @@ public static class StateExtensions
                 {
                     var kept = options ?? new SessionOptions();
                     var time = services.GetService<TimeProvider>();
-                    return id => ActorProps.Of(() => new SessionActor(id, kept, time, registry));
+                    return id => ActorProps.Create(() => new SessionActor(id, kept, time, registry));
                 },
                 // Akka drops messages without an entity id, so the sender would never get a reply. Route them to a placeholder session that never begins and
                 // replies "not found".

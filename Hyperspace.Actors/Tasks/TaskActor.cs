@@ -96,7 +96,7 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override object Unwritten =>
+    protected override object WriteFailedReply =>
         new Refusal(
             ErrorCodes.JournalFailed,
             "The task could not be persisted. Free some disk space, then request the task again. Steps that already started are not paid for twice."
@@ -125,11 +125,11 @@ internal sealed partial class TaskActor : JournaledActor, IWithTimers
         base.PostStop();
     }
 
-    protected override void Refuse()
+    protected override void ReplyWriteFailed()
     {
-        _runners.ForEach(runner => runner.Tell(Unwritten));
+        _runners.ForEach(runner => runner.Tell(WriteFailedReply));
         _runners.Clear();
-        base.Refuse();
+        base.ReplyWriteFailed();
     }
 
     private void Recovered()

@@ -62,9 +62,9 @@ internal sealed class TaskListActor : JournaledActor
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
-    protected override bool KeepsEvents => false;
+    protected override bool RetainsEvents => false;
 
-    protected override object Unwritten =>
+    protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "The task could not be persisted, and nothing was done. Check the disk or the database, then retry.");
 
     private void Note(ITaskListEvent happened, TaskId id, bool isKnown)

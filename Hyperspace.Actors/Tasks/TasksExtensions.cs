@@ -32,7 +32,7 @@ public static class TasksExtensions
         TaskNetwork? network = null;
         return builder
             .WithJournalFormat("hyperspace-tasks", SerializerIds.Tasks, TasksJournal.Format)
-            .WithEntities<TaskLists>("task-lists", (_, registry, _) => _ => ActorProps.Of(() => new TaskListActor(registry)), _ => TaskListActor.EntityId)
+            .WithEntities<TaskLists>("task-lists", (_, registry, _) => _ => ActorProps.Create(() => new TaskListActor(registry)), _ => TaskListActor.EntityId)
             .WithEntities<TaskRegion>(
                 "tasks",
                 (_, registry, resolver) =>
@@ -47,7 +47,7 @@ public static class TasksExtensions
                         services.Time
                     );
                     var (budget, calls) = (new TaskBudget(services), new StepCalls(services, new WorkerSearch(services, network)));
-                    return id => ActorProps.Of(() => new TaskActor(id, services, budget, calls));
+                    return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskMessage>(message => message.TaskId.Value)
             )
@@ -59,8 +59,8 @@ public static class TasksExtensions
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
                         ? new ModelPlanner(ModelClients.Chat(model), services)
                         : null;
-                    registry.Register<ActorKeys.Tasks>(system.ActorOf(ActorProps.Of(() => new TasksActor(tasks, list, planner)), "tasks"));
-                    registry.Register<ActorKeys.Workers>(system.ActorOf(ActorProps.Of(() => new WorkersActor(services, network!, Random.Shared)), "workers"));
+                    registry.Register<ActorKeys.Tasks>(system.ActorOf(ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks"));
+                    registry.Register<ActorKeys.Workers>(system.ActorOf(ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers"));
                     network!.Handle();
                 }
             );

@@ -62,9 +62,9 @@ internal sealed class ToolRegistryActor : JournaledActor
             "Could not write the tool registry's journal. Nothing was changed. Check the disk that holds the data directory, then try again."
         );
 
-    protected override object Unwritten => JournalFailed;
+    protected override object WriteFailedReply => JournalFailed;
 
-    protected override string? Problem =>
+    protected override string? HealthProblem =>
         _state.Servers.Where(server => _servers.IsFailing(server.Key)).Select(server => server.Value.Prefix).Order(StringComparer.Ordinal).ToList()
             is { Count: > 0 } failing
             ? $"Unavailable MCP servers: {string.Join(", ", failing)}."
@@ -96,7 +96,7 @@ internal sealed class ToolRegistryActor : JournaledActor
     private void Start()
     {
         _projections.Recovered(_state);
-        _connector = Context.ActorOf(ActorProps.Of(() => new McpConnectorActor(_catalog, _servers)), "mcp-connector");
+        _connector = Context.ActorOf(ActorProps.Create(() => new McpConnectorActor(_catalog, _servers)), "mcp-connector");
     }
 
     // A light peer announces and serves nothing, so its tools could never be called.

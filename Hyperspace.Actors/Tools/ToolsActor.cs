@@ -46,7 +46,7 @@ internal sealed class ToolsActor : HandlerActor
             return;
         }
 
-        Context.Watch(Context.ActorOf(ActorProps.Of(() => new ToolInvocationActor(call, replyTo, timeout))));
+        Context.Watch(Context.ActorOf(ActorProps.Create(() => new ToolInvocationActor(call, replyTo, timeout))));
         _calls++;
     }
 }

@@ -151,18 +151,18 @@ public static class ToolsExtensions
         var publisher =
             peer.Options.Profile != PeerProfile.Full
                 ? null
-                : system.ActorOf(ActorProps.Of(() => new CapabilityPublisherActor(peer, own, gossip)), "capability-publisher");
+                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, own, gossip)), "capability-publisher");
         var search = new ToolDiscovery(peer, catalog, store, fetcher, gossip, matrix);
-        var discovery = system.ActorOf(ActorProps.Of(() => new DiscoveryActor(search, own, peer, store, prices, publisher, gossip)), "tool-discovery");
+        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, own, peer, store, prices, publisher, gossip)), "tool-discovery");
         var projections = new RegistryProjections(catalog, cluster is null ? null : RegistryCopy.Writer(system, catalog), feed, publisher);
         var tools = Supervision.RestartAfterStop(
-            ActorProps.Of(() => new ToolRegistryActor(catalog, servers, projections, new CardReader(agents))),
+            ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new CardReader(agents))),
             "tools",
             ToolRegistryActor.JournalFailed
         );
         var kept = system.ActorOf(tools, "tool-registry");
         var cards = new AnnouncedCards(peer, catalog, fetcher, store);
-        registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Of(() => new ToolsActor(services, kept, discovery, cards)), "tools"));
+        registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Create(() => new ToolsActor(services, kept, discovery, cards)), "tools"));
 
         var underway = new ResponseBudget();
         var calls = new ToolCalls(peer, catalog, system.Report, news);

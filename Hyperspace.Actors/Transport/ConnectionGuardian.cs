@@ -14,7 +14,7 @@ internal sealed class ConnectionGuardian : Guardian
     private readonly HashSet<IActorRef> _subscribers = [];
 
     public ConnectionGuardian(ISwitch network, ILoggerFactory loggers)
-        : base(ActorProps.Of(() => new ConnectionActor(network)), loggers.CreateLogger<ConnectionGuardian>())
+        : base(ActorProps.Create(() => new ConnectionActor(network)), loggers.CreateLogger<ConnectionGuardian>())
     {
         Receive<ConnectionCommands.Subscribe>(m =>
         {

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Transport;
 internal sealed class DhtGuardian : Guardian
 {
     public DhtGuardian(IContentRouting routing, ILoggerFactory loggers)
-        : base(ActorProps.Of(() => new DhtActor(routing)), loggers.CreateLogger<DhtGuardian>())
+        : base(ActorProps.Create(() => new DhtActor(routing)), loggers.CreateLogger<DhtGuardian>())
     {
         Receive<DhtCommands.FindPeer>(Pass);
         Receive<DhtCommands.FindProviders>(Pass);

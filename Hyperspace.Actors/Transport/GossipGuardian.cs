@@ -17,7 +17,7 @@ internal sealed class GossipGuardian : Guardian
     private readonly HashSet<(GossipCommands.Subscribe Command, IActorRef Subscriber)> _subscriptions = [];
 
     public GossipGuardian(IPubSub pubSub, ILoggerFactory loggers)
-        : base(ActorProps.Of(() => new GossipActor(pubSub, loggers)), loggers.CreateLogger<GossipGuardian>())
+        : base(ActorProps.Create(() => new GossipActor(pubSub, loggers)), loggers.CreateLogger<GossipGuardian>())
     {
         Receive<GossipCommands.Subscribe>(m =>
         {

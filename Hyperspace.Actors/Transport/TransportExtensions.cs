@@ -81,9 +81,9 @@ public static class TransportExtensions
                 var loggers = resolver.GetService<ILoggerFactory>();
                 var (network, pubSub, routing) = (resolver.GetService<ISwitch>(), resolver.GetService<IPubSub>(), resolver.GetService<IContentRouting>());
                 PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count);
-                registry.Register<ActorKeys.Connections>(system.ActorOf(ActorProps.Of(() => new ConnectionGuardian(network, loggers)), "connections"));
-                registry.Register<ActorKeys.Gossip>(system.ActorOf(ActorProps.Of(() => new GossipGuardian(pubSub, loggers)), "gossip"));
-                registry.Register<ActorKeys.Dht>(system.ActorOf(ActorProps.Of(() => new DhtGuardian(routing, loggers)), "dht"));
+                registry.Register<ActorKeys.Connections>(system.ActorOf(ActorProps.Create(() => new ConnectionGuardian(network, loggers)), "connections"));
+                registry.Register<ActorKeys.Gossip>(system.ActorOf(ActorProps.Create(() => new GossipGuardian(pubSub, loggers)), "gossip"));
+                registry.Register<ActorKeys.Dht>(system.ActorOf(ActorProps.Create(() => new DhtGuardian(routing, loggers)), "dht"));
                 if (PeerCluster.For(system) is { } cluster)
                 {
                     MemberCalls.Serve(cluster, resolver.GetService<IRpc>());
@@ -101,7 +101,7 @@ public static class TransportExtensions
             {
                 var (network, options, loggers) = (resolver.GetService<ISwitch>(), resolver.GetService<PeerOptions>(), resolver.GetService<ILoggerFactory>());
                 var file = new PeersFile(options.DataDirectory, loggers);
-                system.ActorOf(ActorProps.Of(() => new BootstrapActor(network, options.Bootstrap, file, loggers)), "bootstrap");
+                system.ActorOf(ActorProps.Create(() => new BootstrapActor(network, options.Bootstrap, file, loggers)), "bootstrap");
             }
         );
 }

@@ -22,7 +22,7 @@ public class MemberCallsTests(PostgresServer server)
         var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
         var buyer = await cluster.BuyerAtAsync(member);
         var (served, earned, reported) = (member.Status.ServedCallCount, await gateway.SumAsync("payee", "spent"), new ConcurrentQueue<CallServed>());
-        gateway.System.EventStream.Subscribe<CallServed>(gateway.System.ActorOf(ActorProps.Of(() => new Collector<CallServed>(reported))));
+        gateway.System.EventStream.Subscribe<CallServed>(gateway.System.ActorOf(ActorProps.Create(() => new Collector<CallServed>(reported))));
 
         // Only the gateway has this folder.
         using var folders = new TemporaryDirectories();

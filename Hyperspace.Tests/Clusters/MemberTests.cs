@@ -56,7 +56,7 @@ public class MemberTests(PostgresServer server)
         Assert.NotEmpty((await actors.Get<ActorKeys.Dht>().Ask<DhtPeer>(new DhtCommands.FindPeer(id), EngineFixture.Timeout)).Addresses);
 
         var heard = new ConcurrentQueue<GossipReceived>();
-        var listener = member.System.ActorOf(ActorProps.Of(() => new Collector<GossipReceived>(heard)));
+        var listener = member.System.ActorOf(ActorProps.Create(() => new Collector<GossipReceived>(heard)));
         actors.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(topic), listener);
         var gossip = other.Process.Services.GetRequiredService<IReadOnlyActorRegistry>().Get<ActorKeys.Gossip>();
         await Eventually.TrueAsync(async () =>
@@ -130,7 +130,7 @@ public class MemberTests(PostgresServer server)
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (system, unhandled) = (cluster.Gateway.System, new ConcurrentQueue<UnhandledMessage>());
-        system.EventStream.Subscribe<UnhandledMessage>(system.ActorOf(ActorProps.Of(() => new Collector<UnhandledMessage>(unhandled))));
+        system.EventStream.Subscribe<UnhandledMessage>(system.ActorOf(ActorProps.Create(() => new Collector<UnhandledMessage>(unhandled))));
         system.ActorSelection("/user/gateway").Tell("nothing");
         await Eventually.TrueAsync(() => !unhandled.IsEmpty);
         await cluster.SellerAtAsync(await cluster.JoinAsync());

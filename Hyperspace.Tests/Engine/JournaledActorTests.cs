@@ -157,7 +157,7 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
         public Notes(string id, string journal, bool keepsEvents, SnapshotSelectionCriteria from)
             : base(id, journal)
         {
-            KeepsEvents = keepsEvents;
+            RetainsEvents = keepsEvents;
             Recovery = new Recovery(from);
             Recover<SnapshotOffer>(offer =>
             {
@@ -194,9 +194,9 @@ public class JournaledActorTests() : PatientTestKit(UnreliableJournal.Settings)
 
         public override Recovery Recovery { get; }
 
-        protected override bool KeepsEvents { get; }
+        protected override bool RetainsEvents { get; }
 
-        protected override object Unwritten => OwnWords;
+        protected override object WriteFailedReply => OwnWords;
 
         private void Apply(string text)
         {

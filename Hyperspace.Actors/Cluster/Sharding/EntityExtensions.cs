@@ -65,7 +65,7 @@ internal static class EntityExtensions
 
     private static IActorRef StartLocal(ActorSystem system, string name, Func<string, Props> entityProps, Func<object, string?> getEntityId)
     {
-        var region = system.ActorOf(ActorProps.Of(() => new EntityRegion(entityProps, getEntityId)), EntityRegion.Prefix + name);
+        var region = system.ActorOf(ActorProps.Create(() => new EntityRegion(entityProps, getEntityId)), EntityRegion.NamePrefix + name);
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterShardingShutdownRegion, region.Path.Name, () =>
@@ -93,7 +93,7 @@ internal static class EntityExtensions
         var settings = ClusterShardingSettings.Create(system);
         var extractor = HashCodeMessageExtractor.Create(ClusterLimits.ShardCount, getEntityId, message => message);
         var region = sharding.Start(name, entityProps, settings, extractor, new IdleShardAllocationStrategy(usage), StopEntity.Instance);
-        system.ActorOf(ActorProps.Of(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
+        system.ActorOf(ActorProps.Create(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
         return region;
     }
 }

@@ -23,7 +23,7 @@ internal sealed class OutboundCalls(TimeProvider time)
     private volatile bool _isStopped;
 
     /// <summary>Starts the actor that receives the responses.</summary>
-    public void Start(ActorSystem system) => _replies = system.ActorOf(ActorProps.Of(() => new RepliesActor(this)), "outbound-calls");
+    public void Start(ActorSystem system) => _replies = system.ActorOf(ActorProps.Create(() => new RepliesActor(this)), "outbound-calls");
 
     /// <summary>Makes a call and yields the parts of the response.</summary>
     /// <param name="target">A shard region or the gateway actor.</param>

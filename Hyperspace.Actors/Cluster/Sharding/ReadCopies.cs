@@ -23,13 +23,13 @@ internal static class ReadCopies
     /// <param name="minInterval">The minimum interval between two updates.</param>
     public static Action<Func<IInternalMessage>> CreatePublisher(ActorSystem system, string name, TimeSpan minInterval)
     {
-        var writer = system.ActorOf(ActorProps.Of(() => new WriterActor(CreateKey(name), minInterval)), $"copy-of-{name}");
+        var writer = system.ActorOf(ActorProps.Create(() => new WriterActor(CreateKey(name), minInterval)), $"copy-of-{name}");
         return createCopy => writer.Tell(new Write(createCopy), ActorRefs.NoSender);
     }
 
     /// <summary>Subscribes a member to a read copy. <paramref name="apply"/> is called sequentially for each update that arrives.</summary>
     public static void Subscribe<TCopy>(ActorSystem system, string name, Action<TCopy> apply)
-        where TCopy : IInternalMessage => system.ActorOf(ActorProps.Of(() => new ReaderActor(CreateKey(name), copy => apply((TCopy)copy))), $"copy-of-{name}");
+        where TCopy : IInternalMessage => system.ActorOf(ActorProps.Create(() => new ReaderActor(CreateKey(name), copy => apply((TCopy)copy))), $"copy-of-{name}");
 
     // Akka's serializer always deserializes a register as a register of object.
     private static LWWRegisterKey<object> CreateKey(string name) => new(name);

@@ -89,9 +89,9 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override bool KeepsEvents => false;
+    protected override bool RetainsEvents => false;
 
-    protected override object Unwritten =>
+    protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "Failed to persist the context. Check the disk or the database, then try again.");
 
     /// <summary>Stops the actor after all pending requests are answered and all exemplars are counted.</summary>

@@ -72,9 +72,9 @@ internal sealed class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override bool KeepsEvents => false;
+    protected override bool RetainsEvents => false;
 
-    protected override object Unwritten =>
+    protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "Failed to persist the reflection, so it was not published. Check the disk or the database, then try again.");
 
     private void OnIngest(TaskTypeMessages.Ingest message)

@@ -87,7 +87,7 @@ internal sealed partial class MemoryHolderActor
     {
         if (!_shards.TryGetValue(vnode, out var shard))
         {
-            _shards[vnode] = shard = Context.ActorOf(ActorProps.Of(() => new MemoryShardActor(vnode, _services)));
+            _shards[vnode] = shard = Context.ActorOf(ActorProps.Create(() => new MemoryShardActor(vnode, _services)));
 
             // A shard that fails to write restarts from disk. If it cannot read either, it stops until it is needed again.
             Context.WatchWith(shard, new ShardStopped(vnode));

@@ -58,7 +58,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override object Unwritten => JournalRefusals.Payments;
+    protected override object WriteFailedReply => JournalRefusals.Payments;
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {

@@ -58,7 +58,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
-    protected override object Unwritten => JournalRefusals.Payments;
+    protected override object WriteFailedReply => JournalRefusals.Payments;
 
     private void Answer((object? Event, Refusal? Refusal) decision, string channel)
     {

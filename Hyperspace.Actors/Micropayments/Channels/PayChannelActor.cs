@@ -66,7 +66,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override object Unwritten => JournalRefusals.Payments;
+    protected override object WriteFailedReply => JournalRefusals.Payments;
 
     /// <summary>The state after all commands handled so far. The state can include events that are not persisted yet.</summary>
     protected TState State { get; private set; }
@@ -152,14 +152,14 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         base.OnPersistRejected(cause, @event, sequenceNr);
 
         // The in-memory state depends on the rejected event. Stop, so that the next message recovers the state from the journal.
-        StopForJournal();
+        StopAfterJournalFailure();
     }
 
-    protected override void Refuse()
+    protected override void ReplyWriteFailed()
     {
         foreach (var (_, failed) in _writing.Concat(_after))
         {
-            failed(Unwritten);
+            failed(WriteFailedReply);
         }
 
         _writing.Clear();

@@ -81,12 +81,12 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override object Unwritten => JournalRefusals.Payments;
+    protected override object WriteFailedReply => JournalRefusals.Payments;
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
-        StopForJournal();
+        StopAfterJournalFailure();
     }
 
     private void Accept(ChargeCommands.Accept accept)
@@ -126,7 +126,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             }
             else
             {
-                waiting.Sender.Tell(Unwritten);
+                waiting.Sender.Tell(WriteFailedReply);
             }
         }
     }
@@ -247,16 +247,16 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         _writing = [];
     }
 
-    protected override void Refuse()
+    protected override void ReplyWriteFailed()
     {
         foreach (var (to, _) in _writing.Concat(_replies))
         {
-            to.Tell(Unwritten);
+            to.Tell(WriteFailedReply);
         }
 
         foreach (var (to, _) in _unlisted)
         {
-            to.Tell(Unwritten);
+            to.Tell(WriteFailedReply);
         }
 
         _writing = [];

@@ -28,7 +28,7 @@ public static class ChargeExtensions
             .WithJournalFormat("hyperspace-charge", SerializerIds.Charge, ChargeJournal.Format)
             .WithEntities<ActorKeys.ChargedPayers>(
                 "charged-payers",
-                (_, registry, _) => _ => ActorProps.Of(() => new ChargedPayersActor(registry)),
+                (_, registry, _) => _ => ActorProps.Create(() => new ChargedPayersActor(registry)),
                 _ => ChargedPayersActor.EntityId
             )
             .WithEntities<ActorKeys.Charges>(
@@ -37,7 +37,7 @@ public static class ChargeExtensions
                 {
                     var pay = options.Pay ?? new PayOptions { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
                     var time = resolver.GetService<TimeProvider>();
-                    return key => ActorProps.Of(() => new ChargeActor(new PayerKey(key), pay, times, time, registry));
+                    return key => ActorProps.Create(() => new ChargeActor(new PayerKey(key), pay, times, time, registry));
                 },
                 EntityExtensions.CreateIdExtractor<IChargeMessage>(message => message.PayerKey.Value)
             )

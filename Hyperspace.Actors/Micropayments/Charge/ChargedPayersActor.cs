@@ -52,7 +52,7 @@ internal sealed class ChargedPayersActor : JournaledActor
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
-    protected override object Unwritten => JournalRefusals.Payments;
+    protected override object WriteFailedReply => JournalRefusals.Payments;
 
     private void PersistAndReply(PayerKey payerKey, object? happening)
     {

@@ -67,7 +67,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override object Unwritten => JournalRefusals.Payments;
+    protected override object WriteFailedReply => JournalRefusals.Payments;
 
     protected override void PostStop()
     {

@@ -41,7 +41,7 @@ public static class FetchExtensions
                         static () => RandomNumberGenerator.GetBytes(32),
                         registry
                     );
-                    return _ => ActorProps.Of(() => new FetchActor(services, resolver.GetService<IChains>(), times));
+                    return _ => ActorProps.Create(() => new FetchActor(services, resolver.GetService<IChains>(), times));
                 },
                 _ => FetchActor.EntityId
             )

@@ -74,7 +74,7 @@ internal sealed partial class LedgerActor : JournaledActor
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
-    protected override object Unwritten => JournalRefusals.Payments;
+    protected override object WriteFailedReply => JournalRefusals.Payments;
 
     protected override void PostStop()
     {

@@ -31,7 +31,7 @@ public static class LedgerExtensions
                         resolver.GetService<HybridClock>(),
                         resolver.GetService<TimeProvider>()
                     );
-                    return _ => ActorProps.Of(() => new LedgerActor(services, registry));
+                    return _ => ActorProps.Create(() => new LedgerActor(services, registry));
                 },
                 _ => LedgerActor.EntityId
             )
@@ -39,7 +39,7 @@ public static class LedgerExtensions
                 (system, registry, _) =>
                 {
                     var ledger = registry.Get<ActorKeys.Ledger>();
-                    system.ActorOf(ActorProps.Of(() => new LedgerTimer(ledger)), "ledger-waker");
+                    system.ActorOf(ActorProps.Create(() => new LedgerTimer(ledger)), "ledger-waker");
                 }
             );
 

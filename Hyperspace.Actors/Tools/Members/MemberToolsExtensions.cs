@@ -27,7 +27,7 @@ internal static class MemberToolsExtensions
     public static AkkaConfigurationBuilder WithCallers(this AkkaConfigurationBuilder builder) =>
         builder.WithShardedEntities<CallerActor>(
             "callers",
-            (system, _, _) => _ => ActorProps.Of(() => new CallerActor(PeerCluster.For(system)!)),
+            (system, _, _) => _ => ActorProps.Create(() => new CallerActor(PeerCluster.For(system)!)),
             message => message is ICallCommand call && !ChannelIds.IsText(call.EntityId) ? call.EntityId : null
         );
 

@@ -16,7 +16,7 @@ internal sealed class ActivityMethods(PeerActors actors, ActorSystem system, Pee
     private readonly Lazy<Task<IActorRef>> _activity = new(async () =>
     {
         var connections = await actors.GetAsync<ActorKeys.Connections>(CancellationToken.None);
-        return system.ActorOf(ActorProps.Of(() => new ActivityActor(connections, self, time)), "activity");
+        return system.ActorOf(ActorProps.Create(() => new ActivityActor(connections, self, time)), "activity");
     });
 
     public IEnumerable<ApiMethod> All()

@@ -48,7 +48,7 @@ internal static class GossipMethods
     private static async Task<IDisposable> RelayAsync(ActorSystem system, IActorRef gossip, string topic, INotifications client)
     {
         var subscribed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var relay = new Relay(system.ActorOf(ActorProps.Of(() => new GossipRelayActor(gossip, topic, client, subscribed))), client.Closed);
+        var relay = new Relay(system.ActorOf(ActorProps.Create(() => new GossipRelayActor(gossip, topic, client, subscribed))), client.Closed);
         try
         {
             await subscribed.Task.WaitAsync(SubscribeTimeout, client.Closed);

@@ -128,7 +128,7 @@ internal static class TaskMethods
         }
 
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
-        var watcher = client is null ? null : system.ActorOf(ActorProps.Of(() => new TaskWatcher(tasks, taskId, client)));
+        var watcher = client is null ? null : system.ActorOf(ActorProps.Create(() => new TaskWatcher(tasks, taskId, client)));
         try
         {
             return Of(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), timeout + Grace, cancellationToken));

@@ -37,7 +37,7 @@ internal static class TaskWorkers
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
         {
-            var relay = new Relay(system.ActorOf(ActorProps.Of(() => new WorkerRelay(workers, serve, client, served))), client.Closed);
+            var relay = new Relay(system.ActorOf(ActorProps.Create(() => new WorkerRelay(workers, serve, client, served))), client.Closed);
             try
             {
                 await served.Task.WaitAsync(Timeout, cancellationToken);

@@ -34,7 +34,7 @@ internal static class ToolStreams
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
         var tools = await actors.GetAsync<ActorKeys.Tools>(cancellationToken);
         Func<StreamedTokens, bool> take = Take;
-        var receiver = system.ActorOf(ActorProps.Of(() => new StreamReceiverActor(tools, stream, take, ended)));
+        var receiver = system.ActorOf(ActorProps.Create(() => new StreamReceiverActor(tools, stream, take, ended)));
         try
         {
             return await ended.Task.WaitAsync(stream.Timeout + Grace, cancellationToken) switch

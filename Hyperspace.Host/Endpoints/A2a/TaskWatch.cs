@@ -26,7 +26,7 @@ internal sealed class TaskWatch(PeerActors actors, ActorSystem system)
     {
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
         var views = Channel.CreateBounded<TaskView>(new BoundedChannelOptions(NewsAhead) { FullMode = BoundedChannelFullMode.DropOldest });
-        var relay = system.ActorOf(ActorProps.Of(() => new Relay(tasks, id, views.Writer)));
+        var relay = system.ActorOf(ActorProps.Create(() => new Relay(tasks, id, views.Writer)));
         try
         {
             await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))

@@ -148,7 +148,7 @@ internal sealed partial class RemoteAccess(PeerOptions options, IServiceProvider
         }
 
         var (api, health) = (services.GetRequiredService<JsonRpcDispatcher>(), services.GetRequiredService<PeerHealth>());
-        _system.ActorOf(ActorProps.Of(() => new RemoteApiActor(api, health, _logger)), RemoteApiActor.Name);
+        _system.ActorOf(ActorProps.Create(() => new RemoteApiActor(api, health, _logger)), RemoteApiActor.Name);
         return ((ExtendedActorSystem)_system).Provider.DefaultAddress.Port!.Value;
     }
 

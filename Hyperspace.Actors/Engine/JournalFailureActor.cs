@@ -6,34 +6,34 @@ namespace Hyperspace.Actors.Engine;
 
 /// <summary>Published to the event stream when an actor stops because its journal failed.</summary>
 /// <param name="Actor">The actor that stopped. Its children stop with it.</param>
-/// <param name="Answer">The reply to send for messages left in the mailboxes of the actor and its children.</param>
-internal sealed record StoppedByJournal(IActorRef Actor, object Answer);
+/// <param name="Reply">The reply to send for messages left in the mailboxes of the actor and its children.</param>
+internal sealed record StoppedByJournal(IActorRef Actor, object Reply);
 
 /// <summary>
 /// Handles actors that stopped because their journal failed. Replies to the messages that they did not process, and restarts entities with backoff because an
 /// entity may have work to do without receiving a message.
 /// </summary>
-internal sealed class StoppedActors : HandlerActor, IWithTimers
+internal sealed class JournalFailureActor : HandlerActor, IWithTimers
 {
     private const int MaxDoublings = 6;
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 
     // The backoff resets after this long without a failure. The value must exceed the maximum backoff.
-    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan BackoffResetTimeout = TimeSpan.FromMinutes(2);
     private readonly Dictionary<ActorPath, (object Answer, int Times)> _stopped = [];
     private readonly Func<DeadLetter, bool> _tryRedeliver;
 
     /// <summary>Creates the actor.</summary>
     /// <param name="tryRedeliver">Delivers a message that the stopped entity would only have forwarded. Returns false for any other message.</param>
-    public StoppedActors(Func<DeadLetter, bool> tryRedeliver)
+    public JournalFailureActor(Func<DeadLetter, bool> tryRedeliver)
     {
         _tryRedeliver = tryRedeliver;
         Receive<StoppedByJournal>(OnStopped);
-        Receive<DeadLetter>(Answer);
-        Receive<StartAgain>(again =>
+        Receive<DeadLetter>(ReplyToDeadLetter);
+        Receive<RestartEntity>(restart =>
         {
-            again.Region.Tell(new ShardRegion.StartEntity(Uri.UnescapeDataString(again.Entity.Name)), ActorRefs.NoSender);
-            Timers.StartSingleTimer(again.Entity, new Forget(again.Entity), Memory);
+            restart.Region.Tell(new ShardRegion.StartEntity(Uri.UnescapeDataString(restart.Entity.Name)), ActorRefs.NoSender);
+            Timers.StartSingleTimer(restart.Entity, new Forget(restart.Entity), BackoffResetTimeout);
         });
         Receive<Forget>(forget => _stopped.Remove(forget.Actor));
     }
@@ -49,23 +49,23 @@ internal sealed class StoppedActors : HandlerActor, IWithTimers
     private void OnStopped(StoppedByJournal stopped)
     {
         var path = stopped.Actor.Path;
-        var times = _stopped.TryGetValue(path, out var before) ? before.Times + 1 : 0;
-        _stopped[path] = (stopped.Answer, times);
-        if (RegionOf(path) is { } region)
+        var failures = _stopped.TryGetValue(path, out var before) ? before.Times + 1 : 0;
+        _stopped[path] = (stopped.Reply, failures);
+        if (FindRegion(path) is { } region)
         {
-            Timers.StartSingleTimer(path, new StartAgain(region, path), FirstPause * Math.Pow(2, Math.Min(times, MaxDoublings)));
+            Timers.StartSingleTimer(path, new RestartEntity(region, path), InitialBackoff * Math.Pow(2, Math.Min(failures, MaxDoublings)));
         }
         else
         {
-            Timers.StartSingleTimer(path, new Forget(path), Memory);
+            Timers.StartSingleTimer(path, new Forget(path), BackoffResetTimeout);
         }
     }
 
     // Entity paths are /user/entities-REGION/ENTITY, or /system/sharding/REGION/SHARD/ENTITY in a cluster.
-    private static ICanTell? RegionOf(ActorPath path) =>
+    private static ICanTell? FindRegion(ActorPath path) =>
         path.Elements switch
         {
-            ["user", var region, _] when region.StartsWith(EntityRegion.Prefix, StringComparison.Ordinal) => Context.ActorSelection(path.Parent),
+            ["user", var region, _] when region.StartsWith(EntityRegion.NamePrefix, StringComparison.Ordinal) => Context.ActorSelection(path.Parent),
             ["system", "sharding", var region, _, _] => ClusterSharding.Get(Context.System).ShardRegion(Uri.UnescapeDataString(region)),
             _ => null,
         };
@@ -74,7 +74,7 @@ internal sealed class StoppedActors : HandlerActor, IWithTimers
     /// Replies to a dead letter for a stopped actor. Dead letters include the messages left in its mailbox and those that arrived before its parent noticed the
     /// stop.
     /// </summary>
-    private void Answer(DeadLetter letter)
+    private void ReplyToDeadLetter(DeadLetter letter)
     {
         if (
             _stopped.Count == 0
@@ -102,7 +102,7 @@ internal sealed class StoppedActors : HandlerActor, IWithTimers
         }
     }
 
-    private sealed record StartAgain(ICanTell Region, ActorPath Entity);
+    private sealed record RestartEntity(ICanTell Region, ActorPath Entity);
 
     private sealed record Forget(ActorPath Actor);
 }
