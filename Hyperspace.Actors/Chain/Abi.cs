@@ -35,7 +35,7 @@ internal static class Abi
     private static object ValidateArgument(string type, object argument) =>
         (type, argument) switch
         {
-            ("address", byte[] { Length: Secp256k1.AddressSize } address) => Hex.Of(address),
+            ("address", byte[] { Length: Secp256k1.AddressSize } address) => Hex.Encode(address),
             ("bytes32", byte[] { Length: 32 }) or ("bytes", byte[]) or ("string", string) => argument,
             (['u', 'i', 'n', 't', ..], BigInteger or UInt128 or ulong or int or byte) => argument,
             _ => throw new ArgumentException($"Cannot encode the {argument.GetType().Name} value as {type}: wrong type or size."),

@@ -58,7 +58,7 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
             Id,
             TransactionRequest.ChainId,
             status,
-            hash is { } bytes ? Hex.Of(bytes.Span) : null,
+            hash is { } bytes ? Hex.Encode(bytes.Span) : null,
             Executed?.BlockNumber,
             Executed?.GasUsed,
             Executed?.FeeWei.ToString(CultureInfo.InvariantCulture),

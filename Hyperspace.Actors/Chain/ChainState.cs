@@ -119,7 +119,7 @@ internal sealed record ChainState
         {
             if (estimate.Gas is { } gas)
             {
-                var from = Hex.Of(wallet.Address.Span);
+                var from = Hex.Encode(wallet.Address.Span);
                 var nonce = Math.Max(NextNonces.GetValueOrDefault((chain.ChainId, from)), result.PendingCount);
                 events.Add(poll.Sign(next, nonce, gas));
                 send.Add(next.Id);
@@ -150,8 +150,8 @@ internal sealed record ChainState
             ChainEvents.Signed e => With(e.IntentId, i => i with { Signed = i.Signed.Add(e) }) with
             {
                 NextNonces = NextNonces.SetItem(
-                    (Intents[e.IntentId].TransactionRequest.ChainId, Hex.Of(e.From.Span)),
-                    Math.Max(NextNonces.GetValueOrDefault((Intents[e.IntentId].TransactionRequest.ChainId, Hex.Of(e.From.Span))), e.Nonce + 1)
+                    (Intents[e.IntentId].TransactionRequest.ChainId, Hex.Encode(e.From.Span)),
+                    Math.Max(NextNonces.GetValueOrDefault((Intents[e.IntentId].TransactionRequest.ChainId, Hex.Encode(e.From.Span))), e.Nonce + 1)
                 ),
             },
             ChainEvents.Executed e => Close(e.IntentId, i => i with { Executed = e }),

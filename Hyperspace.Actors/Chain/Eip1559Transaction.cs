@@ -32,9 +32,9 @@ internal sealed record Eip1559Transaction(
             MaxPriorityFeePerGas,
             MaxFeePerGas,
             GasLimit,
-            Hex.Of(To.Span),
+            Hex.Encode(To.Span),
             amount: BigInteger.Zero,
-            Hex.Of(Data.Span),
+            Hex.Encode(Data.Span),
             accessList: null
         );
         var signature = wallet.SignDigest(transaction.RawHash);

@@ -70,7 +70,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
 
     /// <inheritdoc/>
     public async Task<byte[]> CallAsync(ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken) =>
-        RpcValue.ReadData(await InvokeAsync("eth_call", cancellationToken, new { to = Hex.Of(to.Span), data = Hex.Of(data.Span) }, "latest"));
+        RpcValue.ReadData(await InvokeAsync("eth_call", cancellationToken, new { to = Hex.Encode(to.Span), data = Hex.Encode(data.Span) }, "latest"));
 
     /// <inheritdoc/>
     public async Task<ulong> EstimateGasAsync(
@@ -84,13 +84,13 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
                 "eth_estimateGas",
                 cancellationToken,
                 to.IsEmpty
-                    ? new { from = Hex.Of(from.Span), data = Hex.Of(data.Span) }
+                    ? new { from = Hex.Encode(from.Span), data = Hex.Encode(data.Span) }
                     : (object)
                         new
                         {
-                            from = Hex.Of(from.Span),
-                            to = Hex.Of(to.Span),
-                            data = Hex.Of(data.Span),
+                            from = Hex.Encode(from.Span),
+                            to = Hex.Encode(to.Span),
+                            data = Hex.Encode(data.Span),
                         }
             )
         );
@@ -105,16 +105,16 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
 
     /// <inheritdoc/>
     public async Task<ulong> GetTransactionCountAsync(ReadOnlyMemory<byte> address, bool pending, CancellationToken cancellationToken) =>
-        RpcValue.ReadUInt64(await InvokeAsync("eth_getTransactionCount", cancellationToken, Hex.Of(address.Span), pending ? "pending" : "latest"));
+        RpcValue.ReadUInt64(await InvokeAsync("eth_getTransactionCount", cancellationToken, Hex.Encode(address.Span), pending ? "pending" : "latest"));
 
     /// <inheritdoc/>
     public async Task SendRawTransactionAsync(ReadOnlyMemory<byte> raw, CancellationToken cancellationToken) =>
-        RpcValue.ReadData(await InvokeAsync("eth_sendRawTransaction", cancellationToken, Hex.Of(raw.Span)), 32);
+        RpcValue.ReadData(await InvokeAsync("eth_sendRawTransaction", cancellationToken, Hex.Encode(raw.Span)), 32);
 
     /// <inheritdoc/>
     public async Task<EvmReceipt?> GetReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken)
     {
-        var receipt = await InvokeAsync("eth_getTransactionReceipt", cancellationToken, Hex.Of(transactionHash.Span));
+        var receipt = await InvokeAsync("eth_getTransactionReceipt", cancellationToken, Hex.Encode(transactionHash.Span));
         if (receipt.ValueKind == JsonValueKind.Null)
         {
             return null;

@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Evm;
 public static class Hex
 {
     /// <summary>Encodes bytes as <c>0x</c> followed by lowercase hex digits.</summary>
-    public static string Of(ReadOnlySpan<byte> bytes) => "0x" + Convert.ToHexStringLower(bytes);
+    public static string Encode(ReadOnlySpan<byte> bytes) => "0x" + Convert.ToHexStringLower(bytes);
 
     /// <summary>Parses <c>0x</c> followed by pairs of hex digits, ignoring case.</summary>
     /// <exception cref="FormatException">The string is not valid 0x-prefixed hex.</exception>

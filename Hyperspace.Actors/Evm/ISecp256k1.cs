@@ -10,7 +10,7 @@ internal interface ISecp256k1
     bool IsPrivateKey(ReadOnlySpan<byte> privateKey);
 
     /// <summary>Returns the address of a private key: the last 20 bytes of the keccak256 hash of the uncompressed public key, without its prefix.</summary>
-    byte[] AddressOf(ReadOnlySpan<byte> privateKey);
+    byte[] GetAddress(ReadOnlySpan<byte> privateKey);
 
     /// <summary>
     /// Signs a 32-byte digest deterministically (RFC 6979 with SHA-256). Returns 65 bytes, <c>r ‖ s ‖ v</c>, with a low s and a v of 27 or 28.

@@ -18,7 +18,7 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     private const int RecoverableSize = 65;
     private const int PointSize = 65;
 
-    private static readonly string[] Names =
+    private static readonly string[] LibraryNames =
         OperatingSystem.IsWindows()
             ?
             [
@@ -34,7 +34,7 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
             ? ["libsecp256k1.6.dylib", "libsecp256k1.5.dylib", "libsecp256k1.2.dylib", "libsecp256k1.1.dylib", "libsecp256k1.0.dylib", "libsecp256k1.dylib"]
         : ["libsecp256k1.so.6", "libsecp256k1.so.5", "libsecp256k1.so.2", "libsecp256k1.so.1", "libsecp256k1.so.0", "libsecp256k1.so"];
 
-    private static readonly string[] Needed =
+    private static readonly string[] RequiredExports =
     [
         "secp256k1_context_create",
         "secp256k1_context_randomize",
@@ -56,17 +56,17 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     /// <summary>Loads the native library. Returns null if the library is not installed or lacks the recovery module.</summary>
     public static ISecp256k1? TryLoad()
     {
-        foreach (var name in Names)
+        foreach (var name in LibraryNames)
         {
             if (!NativeLibrary.TryLoad(name, out var handle))
             {
                 continue;
             }
 
-            if (Needed.All(symbol => NativeLibrary.TryGetExport(handle, symbol, out _)))
+            if (RequiredExports.All(symbol => NativeLibrary.TryGetExport(handle, symbol, out _)))
             {
-                NativeLibrary.SetDllImportResolver(typeof(LibSecp256k1).Assembly, (asked, _, _) => asked == Library ? handle : IntPtr.Zero);
-                return new LibSecp256k1(RandomizedContext());
+                NativeLibrary.SetDllImportResolver(typeof(LibSecp256k1).Assembly, (requested, _, _) => requested == Library ? handle : IntPtr.Zero);
+                return new LibSecp256k1(CreateRandomizedContext());
             }
 
             NativeLibrary.Free(handle);
@@ -79,13 +79,13 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     public bool IsPrivateKey(ReadOnlySpan<byte> privateKey) => SignatureRules.IsScalar(privateKey);
 
     /// <inheritdoc/>
-    public byte[] AddressOf(ReadOnlySpan<byte> privateKey)
+    public byte[] GetAddress(ReadOnlySpan<byte> privateKey)
     {
-        Secp256k1.CheckPrivateKey(privateKey);
+        Secp256k1.ValidatePrivateKey(privateKey);
         var publicKey = stackalloc byte[PublicKeySize];
         fixed (byte* key = privateKey)
         {
-            Expect(PublicKeyCreate(_context, publicKey, key));
+            EnsureSuccess(PublicKeyCreate(_context, publicKey, key));
         }
 
         var address = new byte[Secp256k1.AddressSize];
@@ -96,8 +96,8 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     /// <inheritdoc/>
     public byte[] Sign(ReadOnlySpan<byte> privateKey, ReadOnlySpan<byte> digest)
     {
-        Secp256k1.CheckPrivateKey(privateKey);
-        Secp256k1.CheckDigest(digest);
+        Secp256k1.ValidatePrivateKey(privateKey);
+        Secp256k1.ValidateDigest(digest);
         var recoverable = stackalloc byte[RecoverableSize];
         var signature = new byte[Secp256k1.SignatureSize];
         int recoveryId;
@@ -108,8 +108,8 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
         )
         {
             // A null nonce function selects RFC 6979 without extra entropy. The library always produces a low s.
-            Expect(SignRecoverable(_context, recoverable, hash, key, null, null));
-            Expect(SerializeCompact(_context, compact, &recoveryId, recoverable));
+            EnsureSuccess(SignRecoverable(_context, recoverable, hash, key, null, null));
+            EnsureSuccess(SerializeCompact(_context, compact, &recoveryId, recoverable));
         }
 
         // A recovery ID above 1 means r ≥ n, which a v of 27 or 28 cannot express. The probability is about 1 in 2^128.
@@ -120,8 +120,8 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     /// <inheritdoc/>
     public bool TryRecoverAddress(ReadOnlySpan<byte> digest, ReadOnlySpan<byte> signature, Span<byte> address)
     {
-        Secp256k1.CheckDigest(digest);
-        if (!SignatureRules.AreMet(signature))
+        Secp256k1.ValidateDigest(digest);
+        if (!SignatureRules.IsCanonical(signature))
         {
             return false;
         }
@@ -147,11 +147,11 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     {
         var point = stackalloc byte[PointSize];
         nuint length = PointSize;
-        Expect(PublicKeySerialize(_context, point, &length, publicKey, Uncompressed));
+        EnsureSuccess(PublicKeySerialize(_context, point, &length, publicKey, Uncompressed));
         Secp256k1.WriteAddress(new ReadOnlySpan<byte>(point, PointSize), address);
     }
 
-    private static IntPtr RandomizedContext()
+    private static IntPtr CreateRandomizedContext()
     {
         var context = ContextCreate(SignAndVerify);
         Span<byte> seed = stackalloc byte[32];
@@ -159,14 +159,14 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
         fixed (byte* bytes = seed)
         {
             // Blinding protects private key operations against timing and other side-channel attacks.
-            Expect(ContextRandomize(context, bytes));
+            EnsureSuccess(ContextRandomize(context, bytes));
         }
 
         CryptographicOperations.ZeroMemory(seed);
         return context;
     }
 
-    private static void Expect(int result)
+    private static void EnsureSuccess(int result)
     {
         if (result != 1)
         {

@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Evm;
 /// <summary>A managed secp256k1 implementation that uses NBitcoin's C# port of libsecp256k1, for machines without the native library.</summary>
 internal sealed class NBitcoinSecp256k1 : ISecp256k1
 {
-    private static readonly Context Shared = RandomizedContext();
+    private static readonly Context Shared = CreateRandomizedContext();
 
     /// <inheritdoc/>
     public string Name => "NBitcoin";
@@ -15,9 +15,9 @@ internal sealed class NBitcoinSecp256k1 : ISecp256k1
     public bool IsPrivateKey(ReadOnlySpan<byte> privateKey) => SignatureRules.IsScalar(privateKey);
 
     /// <inheritdoc/>
-    public byte[] AddressOf(ReadOnlySpan<byte> privateKey)
+    public byte[] GetAddress(ReadOnlySpan<byte> privateKey)
     {
-        Secp256k1.CheckPrivateKey(privateKey);
+        Secp256k1.ValidatePrivateKey(privateKey);
         using var key = Shared.CreateECPrivKey(privateKey);
         var address = new byte[Secp256k1.AddressSize];
         WriteAddress(key.CreatePubKey(), address);
@@ -27,8 +27,8 @@ internal sealed class NBitcoinSecp256k1 : ISecp256k1
     /// <inheritdoc/>
     public byte[] Sign(ReadOnlySpan<byte> privateKey, ReadOnlySpan<byte> digest)
     {
-        Secp256k1.CheckPrivateKey(privateKey);
-        Secp256k1.CheckDigest(digest);
+        Secp256k1.ValidatePrivateKey(privateKey);
+        Secp256k1.ValidateDigest(digest);
         using var key = Shared.CreateECPrivKey(privateKey);
         var signature = new byte[Secp256k1.SignatureSize];
         var recoveryId = -1;
@@ -47,9 +47,9 @@ internal sealed class NBitcoinSecp256k1 : ISecp256k1
     /// <inheritdoc/>
     public bool TryRecoverAddress(ReadOnlySpan<byte> digest, ReadOnlySpan<byte> signature, Span<byte> address)
     {
-        Secp256k1.CheckDigest(digest);
+        Secp256k1.ValidateDigest(digest);
         if (
-            !SignatureRules.AreMet(signature)
+            !SignatureRules.IsCanonical(signature)
             || !SecpRecoverableECDSASignature.TryCreateFromCompact(signature[..64], signature[64] - 27, out var recoverable)
             || !ECPubKey.TryRecover(Shared, recoverable, digest, out var signer)
         )
@@ -69,7 +69,7 @@ internal sealed class NBitcoinSecp256k1 : ISecp256k1
     }
 
     // As libsecp256k1 recommends, random blinding hardens the key against timing and power analysis. Signatures are unaffected.
-    private static Context RandomizedContext()
+    private static Context CreateRandomizedContext()
     {
         var context = new Context();
         context.EcMultGenContext.Blind(RandomNumberGenerator.GetBytes(32));

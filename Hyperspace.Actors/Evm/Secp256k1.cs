@@ -6,7 +6,7 @@ internal static class Secp256k1
     /// <summary>
     /// The environment variable that forces an implementation, <c>libsecp256k1</c> or <c>nbitcoin</c>. By default, the best available implementation is used.
     /// </summary>
-    public const string Variable = "HYPERSPACE_SECP256K1";
+    public const string EnvironmentVariable = "HYPERSPACE_SECP256K1";
 
     /// <summary>The length of a signature, in bytes.</summary>
     public const int SignatureSize = 65;
@@ -19,7 +19,7 @@ internal static class Secp256k1
 
     // Declaration order matters: the implementations must be initialized before one is selected.
     private static readonly Lazy<ISecp256k1?> Native = new(LibSecp256k1.TryLoad);
-    private static readonly Lazy<ISecp256k1> Chosen = new(() => Choose(Environment.GetEnvironmentVariable(Variable)));
+    private static readonly Lazy<ISecp256k1> Chosen = new(() => Choose(Environment.GetEnvironmentVariable(EnvironmentVariable)));
 
     /// <summary>The selected implementation.</summary>
     /// <exception cref="InvalidDataException">The environment variable names an implementation that is unknown or not installed.</exception>
@@ -28,12 +28,12 @@ internal static class Secp256k1
     /// <summary>All implementations that are available on this machine.</summary>
     public static IReadOnlyList<ISecp256k1> Available { get; } = [.. Native.Value is { } native ? (ISecp256k1[])[native] : [], new NBitcoinSecp256k1()];
 
-    /// <summary>Returns the implementation with the name given in <see cref="Variable"/>, or the best available implementation if the name is empty.</summary>
+    /// <summary>Returns the implementation with the name given in <see cref="EnvironmentVariable"/>, or the best available implementation if the name is empty.</summary>
     public static ISecp256k1 Choose(string? name) =>
         string.IsNullOrEmpty(name)
             ? Available[0]
             : Available.FirstOrDefault(l => l.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-                ?? throw new InvalidDataException($"{Variable} is '{name}', which is not available on this machine. Available: {string.Join(" and ", Available.Select(l => l.Name))}.");
+                ?? throw new InvalidDataException($"{EnvironmentVariable} is '{name}', which is not available on this machine. Available: {string.Join(" and ", Available.Select(l => l.Name))}.");
 
     /// <summary>Writes the address of an uncompressed public key (65 bytes, with prefix 4).</summary>
     public static void WriteAddress(ReadOnlySpan<byte> point, Span<byte> address)
@@ -44,7 +44,7 @@ internal static class Secp256k1
     }
 
     /// <summary>Throws if the digest is not 32 bytes long.</summary>
-    public static void CheckDigest(ReadOnlySpan<byte> digest)
+    public static void ValidateDigest(ReadOnlySpan<byte> digest)
     {
         if (digest.Length != DigestSize)
         {
@@ -53,7 +53,7 @@ internal static class Secp256k1
     }
 
     /// <summary>Throws if the bytes are not a valid private key.</summary>
-    public static void CheckPrivateKey(ReadOnlySpan<byte> privateKey)
+    public static void ValidatePrivateKey(ReadOnlySpan<byte> privateKey)
     {
         if (!SignatureRules.IsScalar(privateKey))
         {

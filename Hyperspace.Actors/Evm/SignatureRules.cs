@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Evm;
 /// </summary>
 internal static class SignatureRules
 {
-    private const int Scalar = 32;
+    private const int ScalarSize = 32;
 
     /// <summary>The order of the curve's group, n.</summary>
     private static ReadOnlySpan<byte> Order =>
@@ -83,13 +83,13 @@ internal static class SignatureRules
         ];
 
     /// <summary>Returns whether a signature is canonical.</summary>
-    public static bool AreMet(ReadOnlySpan<byte> signature) =>
+    public static bool IsCanonical(ReadOnlySpan<byte> signature) =>
         signature.Length == Secp256k1.SignatureSize
         && signature[^1] is 27 or 28
-        && IsScalar(signature[..Scalar])
-        && IsScalar(signature[Scalar..(2 * Scalar)])
-        && signature[Scalar..(2 * Scalar)].SequenceCompareTo(HalfOrder) <= 0;
+        && IsScalar(signature[..ScalarSize])
+        && IsScalar(signature[ScalarSize..(2 * ScalarSize)])
+        && signature[ScalarSize..(2 * ScalarSize)].SequenceCompareTo(HalfOrder) <= 0;
 
     /// <summary>Returns whether the bytes are a 32-byte integer from 1 to n − 1.</summary>
-    public static bool IsScalar(ReadOnlySpan<byte> bytes) => bytes.Length == Scalar && bytes.ContainsAnyExcept((byte)0) && bytes.SequenceCompareTo(Order) < 0;
+    public static bool IsScalar(ReadOnlySpan<byte> bytes) => bytes.Length == ScalarSize && bytes.ContainsAnyExcept((byte)0) && bytes.SequenceCompareTo(Order) < 0;
 }

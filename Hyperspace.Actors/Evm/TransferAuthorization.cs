@@ -46,8 +46,8 @@ internal sealed record TransferAuthorization(
         Span<byte> encoded = stackalloc byte[7 * Word];
         encoded.Clear();
         typeHash.CopyTo(encoded);
-        Address(From.Span, encoded[Word..(2 * Word)]);
-        Address(To.Span, encoded[(2 * Word)..(3 * Word)]);
+        WriteAddress(From.Span, encoded[Word..(2 * Word)]);
+        WriteAddress(To.Span, encoded[(2 * Word)..(3 * Word)]);
         BinaryPrimitives.WriteUInt128BigEndian(encoded[((4 * Word) - 16)..], Value);
         BinaryPrimitives.WriteUInt64BigEndian(encoded[((5 * Word) - 8)..], ValidAfter);
         BinaryPrimitives.WriteUInt64BigEndian(encoded[((6 * Word) - 8)..], ValidBefore);
@@ -57,7 +57,7 @@ internal sealed record TransferAuthorization(
         return digest;
     }
 
-    private static void Address(ReadOnlySpan<byte> address, Span<byte> word) =>
+    private static void WriteAddress(ReadOnlySpan<byte> address, Span<byte> word) =>
         (address.Length == Secp256k1.AddressSize ? address : throw new ArgumentException("The address must be 20 bytes.")).CopyTo(
             word[(Word - Secp256k1.AddressSize)..]
         );
@@ -70,7 +70,7 @@ internal sealed record TransferAuthorization(
 /// <param name="token">The 20-byte address of the token contract.</param>
 internal sealed class TokenDomain(string name, string version, ulong chainId, ReadOnlySpan<byte> token)
 {
-    private readonly byte[] _separator = new TypedDataDomain(name, version, chainId, token.ToArray()).Separator();
+    private readonly byte[] _separator = new TypedDataDomain(name, version, chainId, token.ToArray()).ComputeSeparator();
 
     /// <summary>The 32-byte domain separator.</summary>
     public ReadOnlySpan<byte> Separator => _separator;

@@ -19,10 +19,10 @@ internal sealed class TypedData
     private readonly ConcurrentDictionary<string, byte[]> _typeHashes = new();
 
     /// <summary>Creates a hasher for the specified struct types.</summary>
-    /// <exception cref="FormatException">The types fail the validation in <see cref="TypedDataTypes.Check"/>.</exception>
+    /// <exception cref="FormatException">The types fail the validation in <see cref="TypedDataTypes.Validate"/>.</exception>
     public TypedData(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types)
     {
-        TypedDataTypes.Check(types);
+        TypedDataTypes.Validate(types);
         _types = types;
     }
 
@@ -56,7 +56,7 @@ internal sealed class TypedData
     private byte[] HashStruct(string type, IReadOnlyDictionary<string, object> value, int depth)
     {
         CheckDepth(depth);
-        var fields = FieldsOf(type);
+        var fields = GetFields(type);
         if (value.Count > fields.Count)
         {
             throw new FormatException($"The {type} value has members that its type does not declare. These members would not be signed.");
@@ -86,7 +86,7 @@ internal sealed class TypedData
         var found = new Stack<string>([type]);
         while (found.TryPop(out var next))
         {
-            foreach (var inner in FieldsOf(next).Select(f => TypedDataTypes.Innermost(f.Type)).Where(t => _types.ContainsKey(t) && referenced.Add(t)))
+            foreach (var inner in GetFields(next).Select(f => TypedDataTypes.GetElementType(f.Type)).Where(t => _types.ContainsKey(t) && referenced.Add(t)))
             {
                 found.Push(inner);
             }
@@ -96,14 +96,14 @@ internal sealed class TypedData
         return string.Concat(referenced.Prepend(type).Select(Signature));
     }
 
-    private string Signature(string type) => $"{type}({string.Join(',', FieldsOf(type).Select(f => $"{f.Type} {f.Name}"))})";
+    private string Signature(string type) => $"{type}({string.Join(',', GetFields(type).Select(f => $"{f.Type} {f.Name}"))})";
 
-    private IReadOnlyList<TypedDataField> FieldsOf(string type) =>
+    private IReadOnlyList<TypedDataField> GetFields(string type) =>
         _types.TryGetValue(type, out var fields) ? fields : throw new FormatException($"Struct type '{type}' is not declared.");
 
     private void EncodeWord(string type, object value, Span<byte> word, int depth)
     {
-        if (TypedDataTypes.TryArray(type, out var item, out var length))
+        if (TypedDataTypes.TryParseArray(type, out var item, out var length))
         {
             EncodeArray(type, item, length, value, word, depth);
         }
@@ -125,11 +125,11 @@ internal sealed class TypedData
         }
         else if (type == "address")
         {
-            BytesOf(type, value, Secp256k1.AddressSize).CopyTo(word[(Word - Secp256k1.AddressSize)..]);
+            ExpectBytes(type, value, Secp256k1.AddressSize).CopyTo(word[(Word - Secp256k1.AddressSize)..]);
         }
         else if (TypedDataTypes.IsFixedBytes(type, out var size))
         {
-            BytesOf(type, value, size).CopyTo(word);
+            ExpectBytes(type, value, size).CopyTo(word);
         }
         else if (TypedDataTypes.IsUnsigned(type, out var bits))
         {
@@ -163,10 +163,10 @@ internal sealed class TypedData
         Keccak256.Hash(encoded).CopyTo(word);
     }
 
-    private static void EncodeInteger(string type, object value, BigInteger least, BigInteger most, Span<byte> word)
+    private static void EncodeInteger(string type, object value, BigInteger min, BigInteger max, Span<byte> word)
     {
         var number = value is ulong small ? small : Expect<BigInteger>(type, value);
-        if (number < least || number > most)
+        if (number < min || number > max)
         {
             throw new FormatException($"{number} is out of range for {type}.");
         }
@@ -177,7 +177,7 @@ internal sealed class TypedData
         bytes.CopyTo(word[(Word - bytes.Length)..]);
     }
 
-    private static byte[] BytesOf(string type, object value, int size) =>
+    private static byte[] ExpectBytes(string type, object value, int size) =>
         Expect<byte[]>(type, value) is { } bytes && bytes.Length == size ? bytes : throw new FormatException($"A {type} value must be {size} bytes.");
 
     private static T Expect<T>(string type, object value) =>

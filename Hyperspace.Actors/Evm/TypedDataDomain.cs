@@ -19,7 +19,7 @@ internal sealed record TypedDataDomain(
     private const string TypeName = "EIP712Domain";
 
     /// <summary>Computes the domain separator, which is the hashStruct of the domain.</summary>
-    public byte[] Separator()
+    public byte[] ComputeSeparator()
     {
         var members = ((TypedDataField Field, object? Value)[])
             [

@@ -27,45 +27,45 @@ internal static class TypedDataJson
     public static byte[] Digest(JsonElement data)
     {
         var types = new Dictionary<string, IReadOnlyList<TypedDataField>>(StringComparer.Ordinal);
-        foreach (var (name, fields) in Members(Member(data, "types")))
+        foreach (var (name, fields) in GetMembers(GetMember(data, "types")))
         {
-            types.Add(name, Fields(fields));
+            types.Add(name, ReadFields(fields));
         }
 
         // Wallets list the domain type together with the message types.
         types.Remove(DomainType, out var declared);
         if (data.TryGetProperty("domainTypes", out var given) && given.ValueKind != JsonValueKind.Null)
         {
-            declared = DomainFields(given);
+            declared = ReadDomainFields(given);
         }
 
-        var domain = Member(data, "domain");
-        var domainTypes = new Dictionary<string, IReadOnlyList<TypedDataField>> { [DomainType] = declared ?? Standard(domain) };
-        var separator = new TypedData(domainTypes).HashStruct(DomainType, Struct(domainTypes, DomainType, domain, 0));
-        var primaryType = Text(Member(data, "primaryType"));
-        return new TypedData(types).Digest(separator, primaryType, Struct(types, primaryType, Member(data, "message"), 0));
+        var domain = GetMember(data, "domain");
+        var domainTypes = new Dictionary<string, IReadOnlyList<TypedDataField>> { [DomainType] = declared ?? InferDomainFields(domain) };
+        var separator = new TypedData(domainTypes).HashStruct(DomainType, ReadStruct(domainTypes, DomainType, domain, 0));
+        var primaryType = GetString(GetMember(data, "primaryType"));
+        return new TypedData(types).Digest(separator, primaryType, ReadStruct(types, primaryType, GetMember(data, "message"), 0));
     }
 
     /// <summary>Returns a string member of a JSON object.</summary>
-    public static string Text(JsonElement row, string name) => Text(Member(row, name));
+    public static string GetString(JsonElement row, string name) => GetString(GetMember(row, name));
 
     // Returns the fields that are present in the domain, in the order that EIP-712 defines.
-    private static List<TypedDataField> Standard(JsonElement domain)
+    private static List<TypedDataField> InferDomainFields(JsonElement domain)
     {
-        var present = Members(domain).Select(m => m.Name).ToHashSet(StringComparer.Ordinal);
+        var present = GetMembers(domain).Select(m => m.Name).ToHashSet(StringComparer.Ordinal);
         var fields = StandardDomain.Where(f => present.Remove(f.Name)).ToList();
         return present.Count == 0 ? fields : throw new FormatException($"'{present.First()}' is not a valid EIP-712 domain member.");
     }
 
-    private static List<TypedDataField> DomainFields(JsonElement given) =>
-        given.ValueKind == JsonValueKind.Object ? Fields(Member(given, DomainType)) : Fields(given);
+    private static List<TypedDataField> ReadDomainFields(JsonElement given) =>
+        given.ValueKind == JsonValueKind.Object ? ReadFields(GetMember(given, DomainType)) : ReadFields(given);
 
-    private static List<TypedDataField> Fields(JsonElement fields) =>
+    private static List<TypedDataField> ReadFields(JsonElement fields) =>
         fields.ValueKind == JsonValueKind.Array
-            ? [.. fields.EnumerateArray().Select(f => new TypedDataField(Text(f, "name"), Text(f, "type")))]
+            ? [.. fields.EnumerateArray().Select(f => new TypedDataField(GetString(f, "name"), GetString(f, "type")))]
             : throw new FormatException("A struct type must be an array of {name, type} objects.");
 
-    private static Dictionary<string, object> Struct(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types, string type, JsonElement json, int depth)
+    private static Dictionary<string, object> ReadStruct(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types, string type, JsonElement json, int depth)
     {
         TypedData.CheckDepth(depth);
         if (!types.TryGetValue(type, out var fields))
@@ -74,7 +74,7 @@ internal static class TypedDataJson
         }
 
         var value = new Dictionary<string, object>(StringComparer.Ordinal);
-        foreach (var (name, member) in Members(json))
+        foreach (var (name, member) in GetMembers(json))
         {
             var field = fields.FirstOrDefault(f => f.Name == name);
             value.Add(
@@ -88,7 +88,7 @@ internal static class TypedDataJson
 
     private static object Value(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types, string type, JsonElement json, int depth)
     {
-        if (TypedDataTypes.TryArray(type, out var item, out _))
+        if (TypedDataTypes.TryParseArray(type, out var item, out _))
         {
             TypedData.CheckDepth(depth);
             return json.ValueKind == JsonValueKind.Array
@@ -99,26 +99,26 @@ internal static class TypedDataJson
         if (types.ContainsKey(type))
         {
             return json.ValueKind != JsonValueKind.Null
-                ? Struct(types, type, json, depth)
+                ? ReadStruct(types, type, json, depth)
                 : throw new FormatException($"A {type} value cannot be null, because signers encode null inconsistently. Use {type}[], which can be empty.");
         }
 
         return type switch
         {
-            "string" => Text(json),
+            "string" => GetString(json),
             "bool" => json.ValueKind is JsonValueKind.True or JsonValueKind.False ? json.GetBoolean() : throw new FormatException("A bool value must be true or false."),
-            "address" => Hex.TryParseAddress(Text(json), out var address)
+            "address" => Hex.TryParseAddress(GetString(json), out var address)
                 ? address
                 : throw new FormatException("Invalid address: expected 0x followed by 40 hex digits, with a valid EIP-55 checksum if the case is mixed."),
-            "bytes" => Hex.Parse(Text(json)),
-            _ when TypedDataTypes.IsFixedBytes(type, out _) => Hex.Parse(Text(json)),
-            _ => Integer(json),
+            "bytes" => Hex.Parse(GetString(json)),
+            _ when TypedDataTypes.IsFixedBytes(type, out _) => Hex.Parse(GetString(json)),
+            _ => ReadInteger(json),
         };
     }
 
-    private static object Integer(JsonElement json)
+    private static object ReadInteger(JsonElement json)
     {
-        var text = json.ValueKind == JsonValueKind.Number ? json.GetRawText() : Text(json);
+        var text = json.ValueKind == JsonValueKind.Number ? json.GetRawText() : GetString(json);
         var digits = text.AsSpan(text.StartsWith('-') ? 1 : 0);
         if (digits.Length is 0 or > MaxIntegerDigits || digits.ContainsAnyExceptInRange('0', '9') || (digits[0] == '0' && text.Length > 1))
         {
@@ -131,7 +131,7 @@ internal static class TypedDataJson
             : throw new FormatException("An integer above 2^53 − 1 must be a string, because a JSON number may have been rounded.");
     }
 
-    private static string Text(JsonElement json)
+    private static string GetString(JsonElement json)
     {
         try
         {
@@ -143,13 +143,13 @@ internal static class TypedDataJson
         }
     }
 
-    private static JsonElement Member(JsonElement json, string name) =>
+    private static JsonElement GetMember(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value)
             ? value
             : throw new FormatException($"Required member '{name}' is missing.");
 
     // Rejects duplicate names, because JSON parsers would silently use the last value.
-    private static List<(string Name, JsonElement Value)> Members(JsonElement json)
+    private static List<(string Name, JsonElement Value)> GetMembers(JsonElement json)
     {
         if (json.ValueKind != JsonValueKind.Object)
         {

@@ -17,7 +17,7 @@ internal static class TypedDataTypes
     /// <param name="type">The type name to parse.</param>
     /// <param name="item">The item type, <c>T</c>.</param>
     /// <param name="length">The fixed length, or null for a dynamic array.</param>
-    public static bool TryArray(string type, out string item, out int? length)
+    public static bool TryParseArray(string type, out string item, out int? length)
     {
         (item, length) = (type, null);
         var open = type.LastIndexOf('[');
@@ -29,7 +29,7 @@ internal static class TypedDataTypes
         var digits = type.AsSpan(open + 1, type.Length - open - 2);
         if (digits.Length > 0)
         {
-            if (!TryNumber(digits, out var count))
+            if (!TryParseNumber(digits, out var count))
             {
                 return false;
             }
@@ -42,9 +42,9 @@ internal static class TypedDataTypes
     }
 
     /// <summary>Returns the innermost element type of a possibly nested array, or the type itself if it is not an array.</summary>
-    public static string Innermost(string type)
+    public static string GetElementType(string type)
     {
-        while (TryArray(type, out var item, out _))
+        while (TryParseArray(type, out var item, out _))
         {
             type = item;
         }
@@ -53,13 +53,13 @@ internal static class TypedDataTypes
     }
 
     /// <summary>Returns whether a type is <c>bytesN</c>, with N from 1 to 32.</summary>
-    public static bool IsFixedBytes(string type, out int size) => Sized(type, "bytes", out size) && size <= 32;
+    public static bool IsFixedBytes(string type, out int size) => TryParseSize(type, "bytes", out size) && size <= 32;
 
     /// <summary>Returns whether a type is <c>uintN</c>, with N a multiple of 8 up to 256.</summary>
-    public static bool IsUnsigned(string type, out int bits) => Sized(type, "uint", out bits) && IsWidth(bits);
+    public static bool IsUnsigned(string type, out int bits) => TryParseSize(type, "uint", out bits) && IsValidWidth(bits);
 
     /// <summary>Returns whether a type is <c>intN</c>, with N a multiple of 8 up to 256.</summary>
-    public static bool IsSigned(string type, out int bits) => Sized(type, "int", out bits) && IsWidth(bits);
+    public static bool IsSigned(string type, out int bits) => TryParseSize(type, "int", out bits) && IsValidWidth(bits);
 
     /// <summary>Returns whether a type is a built-in type, as opposed to a struct or an array.</summary>
     public static bool IsAtomic(string type) =>
@@ -70,7 +70,7 @@ internal static class TypedDataTypes
     /// types are allowed, because EIP-712 leaves only cyclic data undefined.
     /// </summary>
     /// <exception cref="FormatException">A type is invalid. The message describes the problem.</exception>
-    public static void Check(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types)
+    public static void Validate(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types)
     {
         foreach (var (name, fields) in types)
         {
@@ -87,7 +87,7 @@ internal static class TypedDataTypes
                     throw new FormatException($"Struct {name} has an invalid or duplicate member name '{field.Name}'.");
                 }
 
-                var innermost = Innermost(field.Type);
+                var innermost = GetElementType(field.Type);
                 if (!types.ContainsKey(innermost) && !IsAtomic(innermost))
                 {
                     throw new FormatException($"Type '{field.Type}' of {name}.{field.Name} is neither an EIP-712 type nor a declared struct.");
@@ -99,15 +99,15 @@ internal static class TypedDataTypes
     private static bool IsIdentifier(string name) =>
         name.Length is > 0 and <= 256 && !char.IsAsciiDigit(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '$');
 
-    private static bool IsWidth(int bits) => bits <= 256 && bits % 8 == 0;
+    private static bool IsValidWidth(int bits) => bits <= 256 && bits % 8 == 0;
 
-    private static bool Sized(string type, string prefix, out int size)
+    private static bool TryParseSize(string type, string prefix, out int size)
     {
         size = 0;
-        return type.StartsWith(prefix, StringComparison.Ordinal) && TryNumber(type.AsSpan(prefix.Length), out size);
+        return type.StartsWith(prefix, StringComparison.Ordinal) && TryParseNumber(type.AsSpan(prefix.Length), out size);
     }
 
-    private static bool TryNumber(ReadOnlySpan<char> digits, out int number)
+    private static bool TryParseNumber(ReadOnlySpan<char> digits, out int number)
     {
         number = 0;
         return digits.Length > 0 && digits[0] != '0' && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out number);

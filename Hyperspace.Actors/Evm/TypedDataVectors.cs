@@ -18,8 +18,8 @@ public static class TypedDataVectors
     /// <summary>A test vector that failed.</summary>
     /// <param name="Kind">The section of the file: <c>vectors</c>, <c>malleability</c> or <c>mustReject</c>.</param>
     /// <param name="Id">The row's ID, or its position in the file if it has no ID.</param>
-    /// <param name="Reason">The reason for the failure.</param>
-    public sealed record Failure(string Kind, string Id, string Reason);
+    /// <param name="RunCheck">The reason for the failure.</param>
+    public sealed record Failure(string Kind, string Id, string RunCheck);
 
     /// <summary>Checks every row of a test vector file with the selected secp256k1 library.</summary>
     /// <exception cref="FormatException">The JSON is not a valid test vector file.</exception>
@@ -44,13 +44,13 @@ public static class TypedDataVectors
         }
 
         var (passed, failures) = (0, new List<Failure>());
-        foreach (var (kind, check) in kinds.Zip<string, Func<JsonElement, ISecp256k1, string?>>([Vector, Malleability, MustReject]))
+        foreach (var (kind, check) in kinds.Zip<string, Func<JsonElement, ISecp256k1, string?>>([CheckVector, CheckMalleability, CheckMustReject]))
         {
-            foreach (var (row, index) in Rows(file, kind).Select((row, index) => (row, index)))
+            foreach (var (row, index) in GetRows(file, kind).Select((row, index) => (row, index)))
             {
-                if (Reason(check, row, library) is { } reason)
+                if (RunCheck(check, row, library) is { } reason)
                 {
-                    failures.Add(new Failure(kind, IdOf(row) ?? $"{kind}[{index}]", reason));
+                    failures.Add(new Failure(kind, GetId(row) ?? $"{kind}[{index}]", reason));
                 }
                 else
                 {
@@ -62,7 +62,7 @@ public static class TypedDataVectors
         return new Outcome(passed, failures);
     }
 
-    private static string? Reason(Func<JsonElement, ISecp256k1, string?> check, JsonElement row, ISecp256k1 library)
+    private static string? RunCheck(Func<JsonElement, ISecp256k1, string?> check, JsonElement row, ISecp256k1 library)
     {
         try
         {
@@ -74,51 +74,51 @@ public static class TypedDataVectors
         }
     }
 
-    private static string? Vector(JsonElement row, ISecp256k1 library)
+    private static string? CheckVector(JsonElement row, ISecp256k1 library)
     {
-        var (digest, expected) = (TypedDataJson.Digest(row), Hex.Parse(TypedDataJson.Text(row, "digest")));
+        var (digest, expected) = (TypedDataJson.Digest(row), Hex.Parse(TypedDataJson.GetString(row, "digest")));
         if (!digest.AsSpan().SequenceEqual(expected))
         {
-            return $"Digest mismatch: the computed digest is {Hex.Of(digest)}.";
+            return $"Digest mismatch: the computed digest is {Hex.Encode(digest)}.";
         }
 
-        var privateKey = Hex.Parse(TypedDataJson.Text(row, "privateKey"));
+        var privateKey = Hex.Parse(TypedDataJson.GetString(row, "privateKey"));
         if (!library.IsPrivateKey(privateKey))
         {
             return "The private key is invalid.";
         }
 
-        var (address, signature) = (Hex.Parse(TypedDataJson.Text(row, "address")), Hex.Parse(TypedDataJson.Text(row, "signature")));
-        return !library.AddressOf(privateKey).AsSpan().SequenceEqual(address) ? "The address does not match the private key."
+        var (address, signature) = (Hex.Parse(TypedDataJson.GetString(row, "address")), Hex.Parse(TypedDataJson.GetString(row, "signature")));
+        return !library.GetAddress(privateKey).AsSpan().SequenceEqual(address) ? "The address does not match the private key."
             : !library.Sign(privateKey, digest).AsSpan().SequenceEqual(signature) ? "Signing with the private key produces a different signature."
             : !library.IsSignedBy(address, digest, signature) ? "The signature recovers to a different address."
             : null;
     }
 
-    private static string? Malleability(JsonElement row, ISecp256k1 library)
+    private static string? CheckMalleability(JsonElement row, ISecp256k1 library)
     {
         var accepts =
             row.TryGetProperty("strictAccept", out var strict) && strict.ValueKind is JsonValueKind.True or JsonValueKind.False
                 ? strict.GetBoolean()
                 : throw new FormatException("'strictAccept' must be true or false.");
-        var (digest, signer) = (Hex.Parse(TypedDataJson.Text(row, "digest")), Hex.Parse(TypedDataJson.Text(row, "signer")));
+        var (digest, signer) = (Hex.Parse(TypedDataJson.GetString(row, "digest")), Hex.Parse(TypedDataJson.GetString(row, "signer")));
         if (digest.Length != Secp256k1.DigestSize || signer.Length != Secp256k1.AddressSize)
         {
             throw new FormatException("The digest must be 32 bytes, and the signer 20 bytes.");
         }
 
         // A signature that is not valid hex also counts as rejected.
-        var accepted = Hex.TryParse(TypedDataJson.Text(row, "signature"), out var signature) && library.IsSignedBy(signer, digest, signature);
+        var accepted = Hex.TryParse(TypedDataJson.GetString(row, "signature"), out var signature) && library.IsSignedBy(signer, digest, signature);
         return accepted == accepts ? null
             : accepted ? "The signature was accepted but should have been rejected."
             : "The signature was rejected but should have been accepted.";
     }
 
-    private static string? MustReject(JsonElement row, ISecp256k1 library)
+    private static string? CheckMustReject(JsonElement row, ISecp256k1 library)
     {
         try
         {
-            return $"The data should have been rejected but was hashed to {Hex.Of(TypedDataJson.Digest(row))}.";
+            return $"The data should have been rejected but was hashed to {Hex.Encode(TypedDataJson.Digest(row))}.";
         }
         catch (FormatException)
         {
@@ -126,11 +126,11 @@ public static class TypedDataVectors
         }
     }
 
-    private static IEnumerable<JsonElement> Rows(JsonElement file, string kind) =>
+    private static IEnumerable<JsonElement> GetRows(JsonElement file, string kind) =>
         !file.TryGetProperty(kind, out var rows) || rows.ValueKind == JsonValueKind.Null ? []
         : rows.ValueKind == JsonValueKind.Array ? rows.EnumerateArray()
         : throw new FormatException($"'{kind}' must be an array.");
 
-    private static string? IdOf(JsonElement row) =>
+    private static string? GetId(JsonElement row) =>
         row.ValueKind == JsonValueKind.Object && row.TryGetProperty("id", out var id) ? id.GetRawText().Trim('"') : null;
 }

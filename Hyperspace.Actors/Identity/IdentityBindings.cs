@@ -21,7 +21,7 @@ public static class IdentityBindings
 {
     private const string Primary = "IdentityBinding";
     private static readonly byte[] Domain = "hyperspace-identity-binding:1"u8.ToArray();
-    private static readonly byte[] Separator = new TypedDataDomain("Hyperspace Identity", "1").Separator();
+    private static readonly byte[] Separator = new TypedDataDomain("Hyperspace Identity", "1").ComputeSeparator();
 
     private static readonly TypedData Types = new(
         new Dictionary<string, IReadOnlyList<TypedDataField>> { [Primary] = [new("peerId", "string"), new("wallet", "address"), new("issuedMs", "uint64")] }

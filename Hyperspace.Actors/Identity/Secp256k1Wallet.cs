@@ -12,7 +12,7 @@ public sealed class Secp256k1Wallet : IWallet
     private Secp256k1Wallet(byte[] privateKey)
     {
         _privateKey = privateKey;
-        _address = Secp256k1.Library.AddressOf(privateKey);
+        _address = Secp256k1.Library.GetAddress(privateKey);
     }
 
     /// <summary>The name of the library that signs and verifies: <c>libsecp256k1</c> or <c>NBitcoin</c>.</summary>

@@ -28,7 +28,7 @@ internal sealed class ShopFigures : IAsyncDisposable
     private ShopFigures(DirectoryInfo directory, LocalChain chain, ChildPeer peer, TokenSource source, Uri shop) =>
         (_directory, _chain, _peer, _source, _shop) = (directory, chain, peer, source, shop);
 
-    private string Token => Hex.Of(_chain.Options.Token.Address.Span);
+    private string Token => Hex.Encode(_chain.Options.Token.Address.Span);
 
     /// <summary>The peer that sells the tool.</summary>
     public ChildPeer Peer => _peer;
@@ -106,7 +106,7 @@ internal sealed class ShopFigures : IAsyncDisposable
             "charge-server.mjs",
             [
                 Token,
-                Hex.Of(
+                Hex.Encode(
                     new byte[19]
                         .Append((byte)1)
                         .ToArray()
@@ -141,7 +141,7 @@ internal sealed class ShopFigures : IAsyncDisposable
                 "0x" + key,
                 ChainId,
                 Token,
-                Hex.Of(_chain.Options.LegacyEscrow!.Value.Span),
+                Hex.Encode(_chain.Options.LegacyEscrow!.Value.Span),
                 wallet,
             ],
             cancellationToken
@@ -240,15 +240,15 @@ internal sealed class ShopFigures : IAsyncDisposable
                     ["accepted"] = accepted.DeepClone(),
                     ["payload"] = new JsonObject
                     {
-                        ["signature"] = Hex.Of(wallet.SignDigest(authorization.Digest(_chain.TokenDomain))),
+                        ["signature"] = Hex.Encode(wallet.SignDigest(authorization.Digest(_chain.TokenDomain))),
                         ["authorization"] = new JsonObject
                         {
-                            ["from"] = Hex.Of(wallet.Address.Span),
-                            ["to"] = Hex.Of(payTo),
+                            ["from"] = Hex.Encode(wallet.Address.Span),
+                            ["to"] = Hex.Encode(payTo),
                             ["value"] = value,
                             ["validAfter"] = "0",
                             ["validBefore"] = validBefore.ToString(CultureInfo.InvariantCulture),
-                            ["nonce"] = Hex.Of(nonce),
+                            ["nonce"] = Hex.Encode(nonce),
                         },
                     },
                 }.ToJsonString()

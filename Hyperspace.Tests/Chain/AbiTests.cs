@@ -15,7 +15,7 @@ public class AbiTests
     public void Call_data_encodes_heads_before_tails() =>
         Assert.Equal(
             "0x516d3b88" + new string('1', 64) + Word("4d") + Word("60") + Word("21") + new string('2', 66) + new string('0', 62),
-            Hex.Of(EscrowCalls.Settle(Filled(0x11, 32), 77, Filled(0x22, 33)))
+            Hex.Encode(EscrowCalls.Settle(Filled(0x11, 32), 77, Filled(0x22, 33)))
         );
 
     [Fact]
@@ -27,9 +27,9 @@ public class AbiTests
             "0x02f8688221057f808180830186a094333333333333333333333333333333333333333380820102c001"
                 + "a076bc07b8977c6a94fa0fbcc01fb088ccb7b652760cbbec64e117a6aa74a5a0ad"
                 + "a07dfed19f07c865c148b21df4cdcd79c9219f35cbefb1d4dddbf8a8cefdd52c3c",
-            Hex.Of(signed.Raw.Span)
+            Hex.Encode(signed.Raw.Span)
         );
-        Assert.Equal("0xacf9549c596c0ac6a8e08dd3692353a2936e5843b22eb6c8564db9258bb36f51", Hex.Of(signed.Hash.Span));
+        Assert.Equal("0xacf9549c596c0ac6a8e08dd3692353a2936e5843b22eb6c8564db9258bb36f51", Hex.Encode(signed.Hash.Span));
     }
 
     [Fact]

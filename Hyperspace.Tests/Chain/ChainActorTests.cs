@@ -51,8 +51,8 @@ public sealed class ChainActorTests
         var call = new ChainCommands.Submit(
             "close-1",
             on.Chain.Options.ChainId,
-            Hex.Of(on.Chain.Options.Escrow!.Value.Span),
-            Hex.Of(EscrowCalls.Close(new byte[32], 1, new byte[65]))
+            Hex.Encode(on.Chain.Options.Escrow!.Value.Span),
+            Hex.Encode(EscrowCalls.Close(new byte[32], 1, new byte[65]))
         );
         await on.AskAsync<ChainIntentView>(call);
         var view = await on.AwaitAsync("close-1");
@@ -165,7 +165,7 @@ public sealed class ChainActorTests
     private sealed record Running(LocalChain Chain, EngineFixture Engine) : IAsyncDisposable
     {
         public ChainCommands.Submit Submit(string id) =>
-            new(id, Chain.Options.ChainId, Hex.Of(Chain.Options.Token.Address.Span), Hex.Of(Abi.EncodeCall("mint(address,uint256)", Minted, 1)));
+            new(id, Chain.Options.ChainId, Hex.Encode(Chain.Options.Token.Address.Span), Hex.Encode(Abi.EncodeCall("mint(address,uint256)", Minted, 1)));
 
         public Task<ChainIntentView> SubmitAsync(string id) => AskAsync<ChainIntentView>(Submit(id));
 

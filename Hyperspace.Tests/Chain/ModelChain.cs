@@ -36,12 +36,12 @@ internal sealed class ModelChain
     public IEnumerable<ChainEvents.Signed> Executed => _blocks.SelectMany(b => b.Transactions);
 
     /// <summary>Records that a transaction was persisted. Only persisted transactions may be sent.</summary>
-    public void Journalled(ChainEvents.Signed signed) => _signed[Hex.Of(signed.Raw.Span)] = signed;
+    public void Journalled(ChainEvents.Signed signed) => _signed[Hex.Encode(signed.Raw.Span)] = signed;
 
     /// <summary>Handles a raw transaction as a node would. Returns the error, or null if the transaction was accepted.</summary>
     public string? Send(ReadOnlyMemory<byte> raw)
     {
-        Assert.True(_signed.TryGetValue(Hex.Of(raw.Span), out var transaction), "A transaction was sent before it was persisted.");
+        Assert.True(_signed.TryGetValue(Hex.Encode(raw.Span), out var transaction), "A transaction was sent before it was persisted.");
         if (transaction!.Nonce < LatestCount)
         {
             return "nonce too low";

@@ -15,7 +15,7 @@ public class NethereumTypedDataTests
 {
     private static readonly byte[] Key = Keccak256.Hash("cow"u8);
     private static readonly byte[] Contract = Convert.FromHexString("cccccccccccccccccccccccccccccccccccccccc");
-    private static readonly string Signer = Hex.Of(Secp256k1.Library.AddressOf(Key));
+    private static readonly string Signer = Hex.Encode(Secp256k1.Library.GetAddress(Key));
 
     private static readonly (string Name, string Type)[] Domain =
     [
@@ -34,7 +34,7 @@ public class NethereumTypedDataTests
     {
         var channel = Keccak256.Hash("a channel"u8);
         var digest = new VoucherDomain(domain, 8453, Contract).Digest(channel, UInt128.Parse(cumulative, CultureInfo.InvariantCulture));
-        var data = Data(DomainOf(domain, "1"), "Voucher", [("channelId", "bytes32", Hex.Of(channel)), ("cumulativeAmount", "uint128", cumulative)]);
+        var data = Data(DomainOf(domain, "1"), "Voucher", [("channelId", "bytes32", Hex.Encode(channel)), ("cumulativeAmount", "uint128", cumulative)]);
         Assert.Equal(Signer, SignerOf(data, Secp256k1.Library.Sign(Key, digest)));
     }
 
@@ -52,11 +52,11 @@ public class NethereumTypedDataTests
             type,
             [
                 ("from", "address", Signer),
-                ("to", "address", Hex.Of(Contract)),
+                ("to", "address", Hex.Encode(Contract)),
                 ("value", "uint256", "1000000"),
                 ("validAfter", "uint256", "5"),
                 ("validBefore", "uint256", "1900000000"),
-                ("nonce", "bytes32", Hex.Of(nonce)),
+                ("nonce", "bytes32", Hex.Encode(nonce)),
             ]
         );
         Assert.Equal(Signer, SignerOf(data, Secp256k1.Library.Sign(Key, digest)));
@@ -90,7 +90,7 @@ public class NethereumTypedDataTests
             if (Record.Exception(() => encoded = Eip712TypedDataSigner.Current.EncodeTypedData(data)) is null)
             {
                 hashed++;
-                Assert.Equal(vector["digest"]!.GetValue<string>(), Hex.Of(Keccak256.Hash(encoded)));
+                Assert.Equal(vector["digest"]!.GetValue<string>(), Hex.Encode(Keccak256.Hash(encoded)));
             }
         }
 
@@ -103,7 +103,7 @@ public class NethereumTypedDataTests
             ["name"] = name,
             ["version"] = version,
             ["chainId"] = 8453,
-            ["verifyingContract"] = Hex.Of(Contract),
+            ["verifyingContract"] = Hex.Encode(Contract),
         };
 
     private static string Data(JsonObject domain, string type, (string Name, string Type, string Value)[] members) =>
@@ -129,5 +129,5 @@ public class NethereumTypedDataTests
     private static JsonNode Field(string name, string type) => new JsonObject { ["name"] = name, ["type"] = type };
 
     private static string SignerOf(string data, byte[] signature) =>
-        Eip712TypedDataSigner.Current.RecoverFromSignatureV4(data, Hex.Of(signature), "message").ToLowerInvariant();
+        Eip712TypedDataSigner.Current.RecoverFromSignatureV4(data, Hex.Encode(signature), "message").ToLowerInvariant();
 }

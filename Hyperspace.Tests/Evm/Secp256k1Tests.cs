@@ -39,7 +39,7 @@ public class Secp256k1Tests
     [InlineData("4646464646464646464646464646464646464646464646464646464646464646", "9d8a62f656a8d1615c1294fd71e9cfb3e4855a4f")]
     [InlineData("0000000000000000000000000000000000000000000000000000000000000001", "7e5f4552091a69125d5dfcb7b8c2659029395bdf")]
     public void Addresses_match_the_EIP_155_and_well_known_vectors(string key, string address) =>
-        OnEach(library => Assert.Equal(address, Convert.ToHexStringLower(library.AddressOf(Convert.FromHexString(key)))));
+        OnEach(library => Assert.Equal(address, Convert.ToHexStringLower(library.GetAddress(Convert.FromHexString(key)))));
 
     [Property(MaxTest = 50)]
     public void Signature_recovers_to_the_signers_address(byte[] seed) =>
@@ -47,10 +47,10 @@ public class Secp256k1Tests
         {
             var (key, digest) = (SHA256.HashData(seed), Keccak256.Hash(seed));
             var signature = library.Sign(key, digest);
-            Assert.Equal(library.AddressOf(key), library.RecoverAddress(digest, signature));
+            Assert.Equal(library.GetAddress(key), library.RecoverAddress(digest, signature));
             Assert.Equal(signature, library.Sign(key, digest));
-            Assert.True(library.IsSignedBy(library.AddressOf(key), digest, signature));
-            Assert.False(library.IsSignedBy(library.AddressOf(Key), digest, signature));
+            Assert.True(library.IsSignedBy(library.GetAddress(key), digest, signature));
+            Assert.False(library.IsSignedBy(library.GetAddress(Key), digest, signature));
         });
 
     [Property(MaxTest = 200)]
@@ -60,12 +60,12 @@ public class Secp256k1Tests
         var signature = Secp256k1.Available[0].Sign(key, digest);
         var mutated = (byte[])[.. signature];
         mutated[at % mutated.Length] ^= bits;
-        var (address, mutatedSigner) = (Secp256k1.Available[0].AddressOf(key), Secp256k1.Available[0].RecoverAddress(digest, mutated));
+        var (address, mutatedSigner) = (Secp256k1.Available[0].GetAddress(key), Secp256k1.Available[0].RecoverAddress(digest, mutated));
         Assert.Equal(address, Secp256k1.Available[0].RecoverAddress(digest, signature));
         OnEach(library =>
         {
             Assert.Equal(signature, library.Sign(key, digest));
-            Assert.Equal(address, library.AddressOf(key));
+            Assert.Equal(address, library.GetAddress(key));
             Assert.Equal(mutatedSigner, library.RecoverAddress(digest, mutated));
         });
     }
@@ -77,10 +77,10 @@ public class Secp256k1Tests
         var theirs = new EthECKey(key, isPrivate: true);
         OnEach(library =>
         {
-            var signature = Hex.Of(library.Sign(key, digest));
+            var signature = Hex.Encode(library.Sign(key, digest));
             Assert.Equal(EthECDSASignature.CreateStringSignature(theirs.SignAndCalculateV(digest)), signature);
             var signer = EthECKey.RecoverFromSignature(EthECDSASignatureFactory.ExtractECDSASignature(signature), digest);
-            Assert.Equal(library.AddressOf(key), signer.GetPublicAddressAsBytes());
+            Assert.Equal(library.GetAddress(key), signer.GetPublicAddressAsBytes());
         });
     }
 
@@ -95,7 +95,7 @@ public class Secp256k1Tests
         OnEach(library =>
         {
             Assert.Equal(signature, library.Sign(Key, digest));
-            Assert.Equal(library.AddressOf(Key), library.RecoverAddress(digest, signature));
+            Assert.Equal(library.GetAddress(Key), library.RecoverAddress(digest, signature));
         });
     }
 
@@ -108,7 +108,7 @@ public class Secp256k1Tests
             {
                 var digest = Keccak256.Hash([(byte)(i % 64)]);
                 Assert.Equal(expected[i % 64], library.Sign(Key, digest));
-                Assert.Equal(library.AddressOf(Key), library.RecoverAddress(digest, expected[i % 64]));
+                Assert.Equal(library.GetAddress(Key), library.RecoverAddress(digest, expected[i % 64]));
             });
         });
 
@@ -193,7 +193,7 @@ public class Secp256k1Tests
     {
         var signature = SHA512.HashData(noise).Append((byte)27).ToArray();
         signature[32] &= 0x3f;
-        OnEach(library => Assert.NotEqual(library.AddressOf(Key), library.RecoverAddress(Digest, signature)));
+        OnEach(library => Assert.NotEqual(library.GetAddress(Key), library.RecoverAddress(Digest, signature)));
     }
 
     private static void OnEach(Action<ISecp256k1> test) => Assert.All(Secp256k1.Available, test);

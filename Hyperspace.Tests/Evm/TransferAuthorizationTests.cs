@@ -9,7 +9,7 @@ public class TransferAuthorizationTests
     private static readonly byte[] Key = Filled(0x46, 32);
     private static readonly TokenDomain Domain = new("USD Coin", "2", 8453, Token);
     private static readonly TransferAuthorization Transfer = new(
-        Secp256k1.Library.AddressOf(Key),
+        Secp256k1.Library.GetAddress(Key),
         Filled(0x11, 20),
         1_000_000,
         0,
@@ -35,7 +35,7 @@ public class TransferAuthorizationTests
             }
         );
         var expected = types.Digest(
-            new TypedDataDomain("USD Coin", "2", 8453, Token).Separator(),
+            new TypedDataDomain("USD Coin", "2", 8453, Token).ComputeSeparator(),
             "TransferWithAuthorization",
             new Dictionary<string, object>
             {

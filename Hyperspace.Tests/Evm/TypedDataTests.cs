@@ -20,7 +20,7 @@ public class TypedDataTests
     public void Mail_example_matches_the_digest_and_signature_in_the_EIP()
     {
         var digest = Mail.Digest(
-            new TypedDataDomain("Ether Mail", "1", 1, Contract).Separator(),
+            new TypedDataDomain("Ether Mail", "1", 1, Contract).ComputeSeparator(),
             "Mail",
             new Dictionary<string, object>
             {

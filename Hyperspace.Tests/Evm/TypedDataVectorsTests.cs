@@ -47,7 +47,7 @@ public sealed class TypedDataVectorsTests : IDisposable
         foreach (var library in Secp256k1.Available)
         {
             var told = await Cli.RunAsync(
-                new Dictionary<string, string> { [Secp256k1.Variable] = library.Name },
+                new Dictionary<string, string> { [Secp256k1.EnvironmentVariable] = library.Name },
                 "wallet",
                 "verify-typed",
                 "--file",
@@ -97,9 +97,9 @@ public sealed class TypedDataVectorsTests : IDisposable
         JsonObject Malleability(byte[] bytes, bool accept) =>
             new()
             {
-                ["digest"] = Hex.Of(digest),
-                ["signer"] = Hex.Of(Secp256k1.Library.AddressOf(key)).ToUpperInvariant().Replace("0X", "0x", StringComparison.Ordinal),
-                ["signature"] = Hex.Of(bytes),
+                ["digest"] = Hex.Encode(digest),
+                ["signer"] = Hex.Encode(Secp256k1.Library.GetAddress(key)).ToUpperInvariant().Replace("0X", "0x", StringComparison.Ordinal),
+                ["signature"] = Hex.Encode(bytes),
                 ["strictAccept"] = accept,
             };
     }
@@ -269,7 +269,7 @@ public sealed class TypedDataVectorsTests : IDisposable
     public async Task Wallet_command_prints_the_address_and_the_library()
     {
         var result = await Cli.RunAsync(
-            new Dictionary<string, string> { [Secp256k1.Variable] = "nbitcoin" },
+            new Dictionary<string, string> { [Secp256k1.EnvironmentVariable] = "nbitcoin" },
             "wallet",
             "--json",
             "--data",
@@ -278,15 +278,15 @@ public sealed class TypedDataVectorsTests : IDisposable
         var wallet = JsonNode.Parse(result.Output)!;
         Assert.Matches("^0x[0-9a-f]{40}$", wallet["address"]!.GetValue<string>());
         Assert.Equal("NBitcoin", wallet["secp256k1"]!.GetValue<string>());
-        var refused = await Cli.RunAsync(new Dictionary<string, string> { [Secp256k1.Variable] = "openssl" }, "wallet", "--data", _directory.FullName);
+        var refused = await Cli.RunAsync(new Dictionary<string, string> { [Secp256k1.EnvironmentVariable] = "openssl" }, "wallet", "--data", _directory.FullName);
         Assert.Equal(1, refused.ExitCode);
-        Assert.Contains(Secp256k1.Variable, refused.Errors, StringComparison.Ordinal);
+        Assert.Contains(Secp256k1.EnvironmentVariable, refused.Errors, StringComparison.Ordinal);
     }
 
     private static string Digest(string data)
     {
         using var document = JsonDocument.Parse(data);
-        return Hex.Of(TypedDataJson.Digest(document.RootElement));
+        return Hex.Encode(TypedDataJson.Digest(document.RootElement));
     }
 
     private static void MustBeRefused(string data)
@@ -307,7 +307,7 @@ public sealed class TypedDataVectorsTests : IDisposable
         var id = given["name"]!.GetValue<string>();
         var digest = given["digest"]!.GetValue<string>();
         var key = given["privateKey"] is { } published ? Hex.Parse(published.GetValue<string>()) : Keccak256.Hash(System.Text.Encoding.UTF8.GetBytes(id));
-        var signature = given["signature"]?.GetValue<string>() ?? Hex.Of(new NBitcoinSecp256k1().Sign(key, Hex.Parse(digest)));
+        var signature = given["signature"]?.GetValue<string>() ?? Hex.Encode(new NBitcoinSecp256k1().Sign(key, Hex.Parse(digest)));
         return new JsonObject
         {
             ["id"] = id,
@@ -316,8 +316,8 @@ public sealed class TypedDataVectorsTests : IDisposable
             ["primaryType"] = given["primaryType"]!.DeepClone(),
             ["message"] = given["data"]!.DeepClone(),
             ["digest"] = digest,
-            ["privateKey"] = Hex.Of(key),
-            ["address"] = Hex.Of(new NBitcoinSecp256k1().AddressOf(key)),
+            ["privateKey"] = Hex.Encode(key),
+            ["address"] = Hex.Encode(new NBitcoinSecp256k1().GetAddress(key)),
             ["signature"] = signature,
         };
     }

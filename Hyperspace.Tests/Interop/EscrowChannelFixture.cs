@@ -84,7 +84,7 @@ internal sealed record EscrowChannelFixture(
         new TypedData(
             new Dictionary<string, IReadOnlyList<TypedDataField>> { ["Voucher"] = [new("channelId", "bytes32"), new("cumulativeAmount", "uint128")] }
         ).Digest(
-            new TypedDataDomain(domain ?? Domain, "1", chainId ?? Chain.Options.ChainId, (escrow ?? Escrow).ToArray()).Separator(),
+            new TypedDataDomain(domain ?? Domain, "1", chainId ?? Chain.Options.ChainId, (escrow ?? Escrow).ToArray()).ComputeSeparator(),
             "Voucher",
             new Dictionary<string, object> { ["channelId"] = id ?? Id, ["cumulativeAmount"] = cumulative }
         );

@@ -148,7 +148,7 @@ public sealed class EscrowTests(AnvilPartner anvil) : IClassFixture<AnvilPartner
         )
         {
             var separator = await chain.Node.CallAsync(escrow, Abi.EncodeCall("domainSeparator()"), default);
-            Assert.Equal(new TypedDataDomain(domain, "1", chainId, escrow.ToArray()).Separator(), separator);
+            Assert.Equal(new TypedDataDomain(domain, "1", chainId, escrow.ToArray()).ComputeSeparator(), separator);
             Assert.Equal(
                 EscrowCalls.CloseGraceSeconds,
                 (ulong)new BigInteger(await chain.Node.CallAsync(escrow, Abi.EncodeCall("CLOSE_GRACE_PERIOD()"), default), true, true)

@@ -56,10 +56,10 @@ internal sealed class LocalChain : IAsyncDisposable
                     ["chainId"] = Options.ChainId,
                     ["rpcUrl"] = Options.RpcUrl.ToString(),
                     ["confirmations"] = Options.Confirmations,
-                    ["legacyEscrow"] = Hex.Of(Options.LegacyEscrow!.Value.Span),
+                    ["legacyEscrow"] = Hex.Encode(Options.LegacyEscrow!.Value.Span),
                     ["token"] = new JsonObject
                     {
-                        ["address"] = Hex.Of(Options.Token.Address.Span),
+                        ["address"] = Hex.Encode(Options.Token.Address.Span),
                         ["name"] = Options.Token.Name,
                         ["version"] = Options.Token.Version,
                         ["currency"] = Options.Token.Currency,
@@ -129,11 +129,11 @@ internal sealed class LocalChain : IAsyncDisposable
     /// <summary>Funds an account with ether for gas and with tokens.</summary>
     public async Task GiveAsync(ReadOnlyMemory<byte> address, ulong tokens)
     {
-        await AskAsync("anvil_setBalance", Hex.Of(address.Span), "0x56bc75e2d63100000");
+        await AskAsync("anvil_setBalance", Hex.Encode(address.Span), "0x56bc75e2d63100000");
         if (tokens > 0)
         {
             var minter = Secp256k1Wallet.FromPrivateKey(Keccak256.Hash("minter"u8));
-            await AskAsync("anvil_setBalance", Hex.Of(minter.Address.Span), "0x56bc75e2d63100000");
+            await AskAsync("anvil_setBalance", Hex.Encode(minter.Address.Span), "0x56bc75e2d63100000");
             Assert.True((await SendAsync(minter, Options.Token.Address, Abi.EncodeCall("mint(address,uint256)", address.ToArray(), tokens))).Succeeded);
         }
     }
@@ -145,7 +145,7 @@ internal sealed class LocalChain : IAsyncDisposable
     public async Task PoseAsAsync(string address, string name)
     {
         var deployer = await WalletAsync("deployer");
-        var model = Hex.Of((await DeployAsync(deployer, "TestToken", name, Options.Token.Version, "tUSD")).Span);
+        var model = Hex.Encode((await DeployAsync(deployer, "TestToken", name, Options.Token.Version, "tUSD")).Span);
         await AskAsync("anvil_setCode", address, (await AskAsync("eth_getCode", model, "latest")).GetString()!);
         foreach (var slot in (string[])["0x0", "0x1", "0x2"])
         {

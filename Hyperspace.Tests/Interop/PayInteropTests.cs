@@ -124,11 +124,11 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
                 url = new Uri(peer.PayUrl!, "/pay/count"),
                 body = "{}",
                 rpc = chain.Options.RpcUrl,
-                privateKey = Hex.Of(Keccak256.Hash("session"u8)),
+                privateKey = Hex.Encode(Keccak256.Hash("session"u8)),
                 chainId = ChainId,
-                token = Hex.Of(chain.Options.Token.Address.Span),
-                escrow = Hex.Of(chain.Options.LegacyEscrow!.Value.Span),
-                payee = Hex.Of(wallet.Span),
+                token = Hex.Encode(chain.Options.Token.Address.Span),
+                escrow = Hex.Encode(chain.Options.LegacyEscrow!.Value.Span),
+                payee = Hex.Encode(wallet.Span),
                 deposit = Deposit.ToString(System.Globalization.CultureInfo.InvariantCulture),
             }
         );
@@ -158,9 +158,9 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
                 code,
                 new Dictionary<string, string>
                 {
-                    ["PRIVATE_KEY"] = Hex.Of(Keccak256.Hash(Encoding.UTF8.GetBytes(client))),
+                    ["PRIVATE_KEY"] = Hex.Encode(Keccak256.Hash(Encoding.UTF8.GetBytes(client))),
                     ["TOOL_URL"] = new Uri(peer.PayUrl!, "/pay/docs").ToString(),
-                    ["TOKEN"] = Hex.Of(chain.Options.Token.Address.Span),
+                    ["TOKEN"] = Hex.Encode(chain.Options.Token.Address.Span),
                 }
             );
             Assert.True(said.Contains("lighthouse", StringComparison.Ordinal), $"{client}: {said}");
@@ -168,7 +168,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
             await peer
                 .Services.GetRequiredService<IReadOnlyActorRegistry>()
                 .Get<ActorKeys.Charges>()
-                .Ask<ChargeView>(new ChargeCommands.Settle(new PayerKey($"{Hex.Of(payer.Address.Span)}:USDC")), EngineFixture.Timeout);
+                .Ask<ChargeView>(new ChargeCommands.Settle(new PayerKey($"{Hex.Encode(payer.Address.Span)}:USDC")), EngineFixture.Timeout);
             await Eventually.SeenAsync(
                 () => chain.TokensOfAsync(peer.Services.GetRequiredService<PeerIdentity>().Wallet.Address),
                 tokens => tokens == bought * price
@@ -223,9 +223,9 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
             wire,
             url,
             body = """{"query":"lighthouse"}""",
-            privateKey = Hex.Of(Keccak256.Hash(Encoding.UTF8.GetBytes(label))),
+            privateKey = Hex.Encode(Keccak256.Hash(Encoding.UTF8.GetBytes(label))),
             chainId = ChainId,
-            token = Hex.Of(chain.Options.Token.Address.Span),
+            token = Hex.Encode(chain.Options.Token.Address.Span),
             name = chain.Options.Token.Name,
             version = chain.Options.Token.Version,
             inPage,

@@ -32,8 +32,8 @@ internal sealed class PayServerPartner : IAsyncDisposable
     public static async Task<PayServerPartner> StartAsync(string script, LocalChain chain, string package = "mppx")
     {
         var key = Keccak256.Hash(System.Text.Encoding.UTF8.GetBytes(script));
-        await chain.GiveAsync(Secp256k1.Library.AddressOf(key), 0);
-        var recipient = Secp256k1.Library.AddressOf(Keccak256.Hash(key));
+        await chain.GiveAsync(Secp256k1.Library.GetAddress(key), 0);
+        var recipient = Secp256k1.Library.GetAddress(Keccak256.Hash(key));
         return await StartAsync(
             script,
             recipient,
@@ -41,7 +41,7 @@ internal sealed class PayServerPartner : IAsyncDisposable
             chain.Options.ChainId.ToString(CultureInfo.InvariantCulture),
             Hex.Checksummed(chain.Options.Token.Address.Span),
             Hex.Checksummed(recipient),
-            Hex.Of(key),
+            Hex.Encode(key),
             package
         );
     }

@@ -20,7 +20,7 @@ public sealed class ViemChainTests(ViemPartner viem) : IClassFixture<ViemPartner
     {
         var deposit = UInt128.MaxValue;
         var authorization = new TransferAuthorization(GoldenKeys.Wallet.Address, Payee, deposit, 0, 1_900_000_000, Salt);
-        string H(ReadOnlySpan<byte> bytes) => Hex.Of(bytes);
+        string H(ReadOnlySpan<byte> bytes) => Hex.Encode(bytes);
         var d = deposit.ToString(CultureInfo.InvariantCulture);
         var ours = new List<(byte[] Data, string Name, string[] Arguments)>
         {

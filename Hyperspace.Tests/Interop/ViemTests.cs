@@ -34,7 +34,7 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
             new
             {
                 operation = "voucher",
-                privateKey = Hex.Of(GoldenKeys.Wallet.ExportPrivateKey()),
+                privateKey = Hex.Encode(GoldenKeys.Wallet.ExportPrivateKey()),
                 terms = new
                 {
                     payer = HexOf(terms.Payer),
@@ -49,11 +49,11 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
                 signature = HexOf(voucher.Signature),
             }
         );
-        var address = Hex.Of(GoldenKeys.Wallet.Address.Span);
+        var address = Hex.Encode(GoldenKeys.Wallet.Address.Span);
         Assert.Equal(address, answer.GetProperty("address").GetString());
         Assert.Equal(address, answer.GetProperty("recovered").GetString());
         Assert.Equal(ChannelIds.ToId(ChannelIds.Of(terms)).Value, answer.GetProperty("channelId").GetString());
-        Assert.Equal(Hex.Of(VoucherDomain.Of(terms).Digest(voucher.ChannelId.Span, cumulative)), answer.GetProperty("digest").GetString());
+        Assert.Equal(Hex.Encode(VoucherDomain.Of(terms).Digest(voucher.ChannelId.Span, cumulative)), answer.GetProperty("digest").GetString());
         Assert.Equal(HexOf(voucher.Signature), answer.GetProperty("signature").GetString());
 
         var theirs = voucher.Clone();
@@ -105,5 +105,5 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
 
     private static ByteString Bytes(byte value, int count) => ByteString.CopyFrom(Enumerable.Repeat(value, count).ToArray());
 
-    private static string HexOf(ByteString bytes) => Hex.Of(bytes.Span);
+    private static string HexOf(ByteString bytes) => Hex.Encode(bytes.Span);
 }

@@ -30,7 +30,7 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
                 Row("""{"Node":[{"name":"v","type":"string"},{"name":"kids","type":"Node[]"}]}""", "Node", Deep(100)),
                 .. Enumerable.Range(0, Rows).Select(_ => new Family(random).Row()),
             ];
-        var privateKey = Hex.Of(Keccak256.Hash("cow"u8));
+        var privateKey = Hex.Encode(Keccak256.Hash("cow"u8));
         var answer = await viem.AskAsync(
             new
             {
@@ -106,7 +106,7 @@ public sealed class ViemTypedDataTests(ViemPartner viem) : IClassFixture<ViemPar
                 "bool" => _random.Next(2) == 0,
                 "uint8" => _random.Next(256),
                 "int64" => _random.Next(-1000, 1000),
-                "bytes" => Hex.Of(new byte[_random.Next(3)]),
+                "bytes" => Hex.Encode(new byte[_random.Next(3)]),
                 "bytes4" => "0x01020304",
                 "bool[2]" => new JsonArray(true, false),
                 _ when type.EndsWith("[]", StringComparison.Ordinal) => new JsonArray([

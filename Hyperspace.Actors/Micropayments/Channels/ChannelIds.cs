@@ -69,7 +69,7 @@ internal static class ChannelIds
         );
 
     /// <summary>Converts 32 bytes to a channel ID.</summary>
-    public static ChannelId ToId(ReadOnlySpan<byte> id) => new(Hex.Of(id));
+    public static ChannelId ToId(ReadOnlySpan<byte> id) => new(Hex.Encode(id));
 
     /// <summary>Converts a channel ID to its 32 bytes.</summary>
     public static byte[] ToBytes(ChannelId id) => Convert.FromHexString(id.Value.AsSpan(2));
@@ -79,7 +79,7 @@ internal static class ChannelIds
         id.Length == 2 + (2 * Size) && id.StartsWith("0x", StringComparison.Ordinal) && !id.AsSpan(2).ContainsAnyExcept("0123456789abcdef");
 
     /// <summary>Returns the ID of a payer that is identified only by its on-chain address: <c>eip155:{chainId}:{0x…}</c>, in lowercase.</summary>
-    public static PayerId PayerOf(ulong chainId, ReadOnlySpan<byte> address) => new($"eip155:{chainId}:{Hex.Of(address)}");
+    public static PayerId PayerOf(ulong chainId, ReadOnlySpan<byte> address) => new($"eip155:{chainId}:{Hex.Encode(address)}");
 
     /// <summary>
     /// Returns the address that must sign a channel's vouchers: the authorized signer, or the payer if the authorized signer is the zero address.

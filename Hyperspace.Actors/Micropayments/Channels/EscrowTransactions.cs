@@ -116,7 +116,7 @@ internal sealed class EscrowTransactions(IReadOnlyActorRegistry registry, IChain
         try
         {
             var reply = await chain
-                .Ask<object>(new ChainCommands.Submit(intentId, terms.ChainId, Hex.Of(terms.Escrow.Span), Hex.Of(data)), ChannelLimits.AskTimeout)
+                .Ask<object>(new ChainCommands.Submit(intentId, terms.ChainId, Hex.Encode(terms.Escrow.Span), Hex.Encode(data)), ChannelLimits.AskTimeout)
                 .ConfigureAwait(false);
             if (reply is ChainIntentView { Status: ChainIntentStatus.Pending })
             {

@@ -30,7 +30,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
     private static readonly byte[] TypeHash = Keccak256.Hash("Voucher(bytes32 channelId,uint128 cumulativeAmount)"u8);
     private static readonly ConcurrentDictionary<Key, VoucherDomain> Kept = new();
 
-    private readonly byte[] _separator = new TypedDataDomain(name, "1", chainId, escrow.ToArray()).Separator();
+    private readonly byte[] _separator = new TypedDataDomain(name, "1", chainId, escrow.ToArray()).ComputeSeparator();
 
     /// <summary>Returns the voucher domain for a channel's terms.</summary>
     public static VoucherDomain Of(ChannelTerms terms)

@@ -174,7 +174,7 @@ internal static class ChargeJournal
 
     private static ByteString Bytes(string text) => ByteString.CopyFrom(Hex.Parse(text));
 
-    private static string Text(ByteString bytes) => Hex.Of(bytes.Span);
+    private static string Text(ByteString bytes) => Hex.Encode(bytes.Span);
 }
 
 /// <summary>A snapshot of one payer's charges.</summary>

@@ -15,7 +15,7 @@ internal static class ChargeSettlement
     {
         var a = payment.Authorization;
         var transfer = new TransferAuthorization(Bytes(a.From), Bytes(a.To), a.Value.MicroUnits, a.ValidAfter, a.ValidBefore, Bytes(a.Nonce));
-        return new ChainCommands.Submit(payment.IntentId, a.ChainId, a.Token, Hex.Of(TokenCalls.TransferWithAuthorization(transfer, Bytes(a.Signature))));
+        return new ChainCommands.Submit(payment.IntentId, a.ChainId, a.Token, Hex.Encode(TokenCalls.TransferWithAuthorization(transfer, Bytes(a.Signature))));
     }
 
     private static byte[] Bytes(string text) => Hex.Parse(text);

@@ -258,14 +258,14 @@ internal sealed class ChargeVerifier(
                 new VerifiedCharge(
                     new ChargeAuthorization(
                         chain.ChainId,
-                        Hex.Of(chain.Token.Address.Span),
-                        Hex.Of(authorization.From.Span),
-                        Hex.Of(authorization.To.Span),
+                        Hex.Encode(chain.Token.Address.Span),
+                        Hex.Encode(authorization.From.Span),
+                        Hex.Encode(authorization.To.Span),
                         route.Price,
                         authorization.ValidAfter,
                         authorization.ValidBefore,
-                        Hex.Of(authorization.Nonce.Span),
-                        Hex.Of(transfer.Signature.Span)
+                        Hex.Encode(authorization.Nonce.Span),
+                        Hex.Encode(transfer.Signature.Span)
                     ),
                     wire
                 )

@@ -53,9 +53,9 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
         new(
             Signed.Wire,
             Signed.ChainId,
-            IsByStripe ? Encoding.UTF8.GetString(Signed.Payee) : Evm.Hex.Of(Signed.Payee),
+            IsByStripe ? Encoding.UTF8.GetString(Signed.Payee) : Evm.Hex.Encode(Signed.Payee),
             Amount,
-            Evm.Hex.Of(Signed.Nonce),
+            Evm.Hex.Encode(Signed.Nonce),
             End,
             Reference
         );

@@ -181,8 +181,8 @@ internal static class MppChallenges
             ["value"] = authorization.Value.ToString(CultureInfo.InvariantCulture),
             ["validAfter"] = authorization.ValidAfter.ToString(CultureInfo.InvariantCulture),
             ["validBefore"] = authorization.ValidBefore.ToString(CultureInfo.InvariantCulture),
-            ["nonce"] = Hex.Of(authorization.Nonce.Span),
-            ["signature"] = Hex.Of(signature),
+            ["nonce"] = Hex.Encode(authorization.Nonce.Span),
+            ["signature"] = Hex.Encode(signature),
         };
 
     private static string Address(ReadOnlyMemory<byte> address) => Hex.Checksummed(address.Span);

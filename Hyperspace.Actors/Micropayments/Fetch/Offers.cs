@@ -61,7 +61,7 @@ internal static class Offers
 
     private static string? WhyNot(TokenOffer offer, ChainOptions? chain, Currency currency) =>
         chain is null ? $"Chain {offer.ChainId} is not configured."
-        : !chain.Token.Address.Span.SequenceEqual(offer.Token) ? $"Token {Evm.Hex.Of(offer.Token)} is not the configured token for chain {offer.ChainId}."
+        : !chain.Token.Address.Span.SequenceEqual(offer.Token) ? $"Token {Evm.Hex.Encode(offer.Token)} is not the configured token for chain {offer.ChainId}."
         : offer.TokenName is { } name && name != chain.Token.Name ? "The token's name does not match the configured name."
         : offer.TokenVersion is { } version && version != chain.Token.Version ? "The token's version does not match the configured version."
         : chain.Token.Currency != currency.Code ? $"The price is in {chain.Token.Currency}, not {currency}."

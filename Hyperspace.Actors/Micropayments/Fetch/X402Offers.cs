@@ -124,7 +124,7 @@ internal static class X402Offers
             ["accepted"] = accepted.DeepClone(),
             ["payload"] = new JsonObject
             {
-                ["signature"] = Hex.Of(signature),
+                ["signature"] = Hex.Encode(signature),
                 ["authorization"] = new JsonObject
                 {
                     ["from"] = Hex.Checksummed(authorization.From.Span),
@@ -132,7 +132,7 @@ internal static class X402Offers
                     ["value"] = authorization.Value.ToString(CultureInfo.InvariantCulture),
                     ["validAfter"] = authorization.ValidAfter.ToString(CultureInfo.InvariantCulture),
                     ["validBefore"] = authorization.ValidBefore.ToString(CultureInfo.InvariantCulture),
-                    ["nonce"] = Hex.Of(authorization.Nonce.Span),
+                    ["nonce"] = Hex.Encode(authorization.Nonce.Span),
                 },
             },
         };

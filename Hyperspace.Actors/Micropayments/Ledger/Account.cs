@@ -76,5 +76,5 @@ internal readonly record struct Account
             ? new Account(prefix + rest)
             : throw new ArgumentException($"An account name must have a value after its prefix and be at most {MaxLength} characters long.", nameof(rest));
 
-    private static string AddressText(ulong chainId, ReadOnlySpan<byte> address) => string.Create(CultureInfo.InvariantCulture, $"{chainId}:{Hex.Of(address)}");
+    private static string AddressText(ulong chainId, ReadOnlySpan<byte> address) => string.Create(CultureInfo.InvariantCulture, $"{chainId}:{Hex.Encode(address)}");
 }

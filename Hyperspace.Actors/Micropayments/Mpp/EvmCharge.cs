@@ -28,14 +28,14 @@ internal static class EvmCharge
         new()
         {
             ["amount"] = units.ToString(CultureInfo.InvariantCulture),
-            ["currency"] = Hex.Of(token),
+            ["currency"] = Hex.Encode(token),
             ["methodDetails"] = new JsonObject
             {
                 ["chainId"] = chainId,
                 ["credentialTypes"] = new JsonArray("authorization"),
                 ["decimals"] = Decimals,
             },
-            ["recipient"] = Hex.Of(recipient),
+            ["recipient"] = Hex.Encode(recipient),
         };
 
     /// <summary>Computes the authorization nonce for a challenge as the draft defines it: keccak256(id ‖ realm).</summary>
@@ -66,16 +66,16 @@ internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadO
     {
         var json = new JsonObject
         {
-            ["from"] = Hex.Of(Authorization.From.Span),
-            ["to"] = Hex.Of(Authorization.To.Span),
+            ["from"] = Hex.Encode(Authorization.From.Span),
+            ["to"] = Hex.Encode(Authorization.To.Span),
             ["value"] = Authorization.Value.ToString(CultureInfo.InvariantCulture),
             ["validAfter"] = Authorization.ValidAfter.ToString(CultureInfo.InvariantCulture),
             ["validBefore"] = Authorization.ValidBefore.ToString(CultureInfo.InvariantCulture),
-            ["nonce"] = Hex.Of(Authorization.Nonce.Span),
+            ["nonce"] = Hex.Encode(Authorization.Nonce.Span),
         };
         if (type is not null)
         {
-            (json["type"], json["signature"]) = (type, Hex.Of(Signature.Span));
+            (json["type"], json["signature"]) = (type, Hex.Encode(Signature.Span));
         }
 
         return json;

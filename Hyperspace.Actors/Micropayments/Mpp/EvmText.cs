@@ -16,7 +16,7 @@ internal static class EvmText
     public static string Network(ulong chainId) => EvmNetwork + chainId.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Returns a payer's did:pkh identifier, as used in the MPP source field.</summary>
-    public static string Source(ulong chainId, ReadOnlySpan<byte> address) => $"did:pkh:{Network(chainId)}:{Hex.Of(address)}";
+    public static string Source(ulong chainId, ReadOnlySpan<byte> address) => $"did:pkh:{Network(chainId)}:{Hex.Encode(address)}";
 
     /// <summary>
     /// Parses <c>0x</c> followed by exactly <paramref name="size"/> bytes in hex. Case is ignored, because checksums only protect against human error.

@@ -151,7 +151,7 @@ internal sealed class SessionVerifier(
             || JsonObjectMembers.NumberOf(details, "chainId") is not { } chainId
             || chains.FirstOrDefault(c => c.ChainId == chainId) is not { } chain
             || profile.EscrowOf(chain) is not { } escrow
-            || JsonObjectMembers.Of(details, "escrowContract") != Hex.Of(escrow.Span)
+            || JsonObjectMembers.Of(details, "escrowContract") != Hex.Encode(escrow.Span)
             || JsonObjectMembers.Of(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture)
         )
         {
@@ -210,7 +210,7 @@ internal sealed class SessionVerifier(
 
     private string RequestOf(ChainOptions chain, SessionProfile profile, ReadOnlyMemory<byte> escrow, SessionRoute route)
     {
-        var details = new JsonObject { ["chainId"] = chain.ChainId, ["escrowContract"] = Hex.Of(escrow.Span) };
+        var details = new JsonObject { ["chainId"] = chain.ChainId, ["escrowContract"] = Hex.Encode(escrow.Span) };
         if (route.ChannelId is { } channelId)
         {
             details["channelId"] = channelId.Value;
@@ -225,9 +225,9 @@ internal sealed class SessionVerifier(
             new JsonObject
             {
                 ["amount"] = route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture),
-                ["currency"] = Hex.Of(chain.Token.Address.Span),
+                ["currency"] = Hex.Encode(chain.Token.Address.Span),
                 ["methodDetails"] = details,
-                ["recipient"] = Hex.Of(payTo.Span),
+                ["recipient"] = Hex.Encode(payTo.Span),
                 ["suggestedDeposit"] = route.SuggestedDeposit.MicroUnits.ToString(CultureInfo.InvariantCulture),
                 ["unitType"] = "token",
             }

@@ -50,8 +50,8 @@ internal sealed record ChannelWatch
             ? new ChainCommands.Submit(
                 $"settle-{highest.ChannelId}-{voucher.CumulativeMicro}",
                 highest.Terms.ChainId,
-                Hex.Of(highest.Terms.Escrow.Span),
-                Hex.Of(EscrowCalls.Settle(voucher.ChannelId.Span, voucher.CumulativeMicro, voucher.Signature.Span))
+                Hex.Encode(highest.Terms.Escrow.Span),
+                Hex.Encode(EscrowCalls.Settle(voucher.ChannelId.Span, voucher.CumulativeMicro, voucher.Signature.Span))
             )
             : null;
 }

@@ -74,8 +74,8 @@ internal sealed record X402Requirements(
             ["scheme"] = Scheme,
             ["network"] = EvmText.Network(ChainId),
             ["amount"] = Units.ToString(CultureInfo.InvariantCulture),
-            ["asset"] = Hex.Of(Token.Span),
-            ["payTo"] = Hex.Of(PayTo.Span),
+            ["asset"] = Hex.Encode(Token.Span),
+            ["payTo"] = Hex.Encode(PayTo.Span),
             ["maxTimeoutSeconds"] = MaxTimeoutSeconds,
             ["extra"] = new JsonObject { ["name"] = Name, ["version"] = DomainVersion },
         };
@@ -168,7 +168,7 @@ internal sealed record X402Payment(string? Url, X402Requirements Accepted, Signe
         {
             ["x402Version"] = X402Headers.Version,
             ["accepted"] = Accepted.ToJson(),
-            ["payload"] = new JsonObject { ["signature"] = Hex.Of(Transfer.Signature.Span), ["authorization"] = Transfer.ToJson() },
+            ["payload"] = new JsonObject { ["signature"] = Hex.Encode(Transfer.Signature.Span), ["authorization"] = Transfer.ToJson() },
         };
         if (Url is not null)
         {
@@ -220,7 +220,7 @@ internal sealed record X402Settled(ulong ChainId, ReadOnlyMemory<byte> Payer, ul
             ["success"] = ErrorReason is null,
             ["transaction"] = "",
             ["network"] = isVersion1 ? X402Version1.NetworkOf(ChainId) : EvmText.Network(ChainId),
-            ["payer"] = Hex.Of(Payer.Span),
+            ["payer"] = Hex.Encode(Payer.Span),
         };
         json[ErrorReason is null ? "amount" : "errorReason"] = ErrorReason ?? Units.ToString(CultureInfo.InvariantCulture);
         return X402Headers.Write(json);

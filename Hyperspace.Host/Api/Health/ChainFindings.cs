@@ -14,7 +14,7 @@ internal static class ChainFindings
     public static async Task<IReadOnlyList<Finding>> LookAsync(PeerOptions options, ReadOnlyMemory<byte> wallet, CancellationToken cancellationToken)
     {
         var statuses = await Task.WhenAll(options.Chains.Select(chain => ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken)));
-        var address = Hex.Of(wallet.Span);
+        var address = Hex.Encode(wallet.Span);
         return [.. statuses.Select(status => Of(status, address)).OfType<Finding>()];
     }
 

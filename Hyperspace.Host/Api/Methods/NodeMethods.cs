@@ -66,7 +66,7 @@ internal sealed class NodeMethods(
         var counters = pubSub.Counters;
         return new Dto.PeerInfo(
             identity.PeerId.ToString(),
-            Hex.Of(identity.Wallet.Address.Span),
+            Hex.Encode(identity.Wallet.Address.Span),
             Secp256k1Wallet.Library,
             ApiResults.Each(network.ListenAddresses, a => a.WithPeer(identity.PeerId).ToString()),
             options.AgentVersion,

@@ -20,7 +20,7 @@ internal static class IdentityCommand
                 {
                     ["peerId"] = identity.PeerId.ToString(),
                     ["publicKey"] = Base64Url.EncodeToString(identity.Keys.PublicKey.Raw.Span),
-                    ["walletAddress"] = Hex.Of(identity.Wallet.Address.Span),
+                    ["walletAddress"] = Hex.Encode(identity.Wallet.Address.Span),
                     ["dataDirectory"] = parsed.GetValue(CommonOptions.Data)!.FullName,
                 };
                 Print.Fields(fields, parsed.GetValue(CommonOptions.Json));

@@ -25,7 +25,7 @@ internal static class WalletCommand
             {
                 var fields = new JsonObject
                 {
-                    ["address"] = Hex.Of(IdentityCommand.Load(parsed).Wallet.Address.Span),
+                    ["address"] = Hex.Encode(IdentityCommand.Load(parsed).Wallet.Address.Span),
                     ["secp256k1"] = Secp256k1Wallet.Library,
                     ["dataDirectory"] = parsed.GetValue(CommonOptions.Data)!.FullName,
                 };
@@ -55,7 +55,7 @@ internal static class WalletCommand
                                 {
                                     ["id"] = f.Id,
                                     ["kind"] = f.Kind,
-                                    ["reason"] = f.Reason,
+                                    ["reason"] = f.RunCheck,
                                 }),
                             ]),
                         }.ToJsonString(JsonText.Plain)
@@ -66,7 +66,7 @@ internal static class WalletCommand
                     Console.Out.WriteLine($"{outcome.Passed} passed, {outcome.Failures.Count} failed, using {Secp256k1Wallet.Library}");
                     foreach (var failure in outcome.Failures.Take(MaxFailuresPrinted))
                     {
-                        Console.Out.WriteLine($"  {failure.Kind} {failure.Id}: {failure.Reason}");
+                        Console.Out.WriteLine($"  {failure.Kind} {failure.Id}: {failure.RunCheck}");
                     }
 
                     if (outcome.Failures.Count > MaxFailuresPrinted)

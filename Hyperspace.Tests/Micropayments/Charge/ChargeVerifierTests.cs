@@ -107,7 +107,7 @@ public class ChargeVerifierTests
         string Altered(string header, Func<byte[], byte[]> change) => _payer.Mpp(header, alter: payload =>
             {
                 Assert.True(EvmText.TryBytes(JsonObjectMembers.Of(payload, "signature"), 65, out var signature));
-                payload["signature"] = Hex.Of(change(signature));
+                payload["signature"] = Hex.Encode(change(signature));
             });
     }
 

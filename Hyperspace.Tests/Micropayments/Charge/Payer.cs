@@ -17,7 +17,7 @@ internal sealed class Payer(string label = "payer")
 
     public IWallet Wallet { get; } = Secp256k1Wallet.FromPrivateKey(Keccak256.Hash(Encoding.UTF8.GetBytes(label)));
 
-    public string Address => Hex.Of(Wallet.Address.Span);
+    public string Address => Hex.Encode(Wallet.Address.Span);
 
     public PayerKey Key => new($"{Address}:USDC");
 
@@ -99,7 +99,7 @@ internal sealed class Payer(string label = "payer")
     public ChargeAuthorization Authorization(int nonce, ulong micro, DateTimeOffset now, ulong chainId = 808080, TimeSpan? validity = null) =>
         new(
             chainId,
-            Hex.Of(Chain.Token.Address.Span),
+            Hex.Encode(Chain.Token.Address.Span),
             Address,
             "0x" + new string('b', 40),
             Amount.MicroUsdc(micro),

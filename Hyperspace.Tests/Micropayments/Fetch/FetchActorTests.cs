@@ -24,7 +24,7 @@ public sealed class FetchActorTests : IAsyncLifetime
 {
     private const string Session = "ses_fetch";
     private static readonly byte[] Token = [.. Enumerable.Repeat((byte)0x22, 20)];
-    private static readonly string TokenText = Hex.Of(Token);
+    private static readonly string TokenText = Hex.Encode(Token);
     private static readonly TokenDomain Domain = new("Test USD", "2", 808080, Token);
     private readonly FakeTimeProvider _time = new(DateTimeOffset.Parse("2026-03-01T12:00:00Z", CultureInfo.InvariantCulture));
     private readonly FakeChain _chain = new();
@@ -80,7 +80,7 @@ public sealed class FetchActorTests : IAsyncLifetime
             ("c1", "test", "charge"),
             (challenge["id"]!.GetValue<string>(), challenge["realm"]!.GetValue<string>(), challenge["intent"]!.GetValue<string>())
         );
-        Assert.Equal(Hex.Of(Keccak256.Hash("c1test"u8)), payload["nonce"]!.GetValue<string>());
+        Assert.Equal(Hex.Encode(Keccak256.Hash("c1test"u8)), payload["nonce"]!.GetValue<string>());
         Assert.True(Read(payload).IsSigned(Domain, Hex.Parse(payload["signature"]!.GetValue<string>())));
         Assert.Equal((ulong)_time.GetUtcNow().AddMinutes(5).ToUnixTimeSeconds(), Read(payload).ValidBefore);
     }
@@ -140,7 +140,7 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.Single(_server.Credentials.Distinct());
 
         // The server did submit the authorization to the chain.
-        _chain.Used.TryAdd(Hex.Of(NonceOf(_server.Requests.Last(r => r.Pays))), true);
+        _chain.Used.TryAdd(Hex.Encode(NonceOf(_server.Requests.Last(r => r.Pays))), true);
         await LookAsync();
         await BudgetIsAsync(spent: 1000, reserved: 0);
         Assert.Equal(ErrorCodes.AlreadyServed, (await RefusedAsync("a")).Code);
@@ -274,7 +274,7 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
         Assert.Equal(FetchPayment.Paid, (await FetchedAsync("b")).Payment);
         Assert.Equal(3, asked);
-        Assert.Equal(2, _server.Requests.Where(r => r.Pays).Select(r => Hex.Of(NonceOf(r))).Distinct().Count());
+        Assert.Equal(2, _server.Requests.Where(r => r.Pays).Select(r => Hex.Encode(NonceOf(r))).Distinct().Count());
         await BudgetIsAsync(spent: 2000, reserved: 0);
     }
 
@@ -406,7 +406,7 @@ public sealed class FetchActorTests : IAsyncLifetime
 
         public Task<bool> IsAuthorizationUsedAsync(ReadOnlyMemory<byte> authorizer, ReadOnlyMemory<byte> nonce, CancellationToken cancellationToken)
         {
-            return IsDown ? throw new IOException("The chain is down.") : Task.FromResult(Used.ContainsKey(Hex.Of(nonce.Span)));
+            return IsDown ? throw new IOException("The chain is down.") : Task.FromResult(Used.ContainsKey(Hex.Encode(nonce.Span)));
         }
 
         public Task<BigInteger> GetTokenBalanceAsync(ReadOnlyMemory<byte> owner, CancellationToken cancellationToken) => throw new NotSupportedException();

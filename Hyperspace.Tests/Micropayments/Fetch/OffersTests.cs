@@ -13,7 +13,7 @@ public class OffersTests
     private const string Payee = "0x1111111111111111111111111111111111111111";
     private static readonly DateTimeOffset Now = DateTimeOffset.Parse("2026-03-01T12:00:00Z", CultureInfo.InvariantCulture);
     private static readonly byte[] Token = [.. Enumerable.Repeat((byte)0x22, 20)];
-    private static readonly string TokenText = Hex.Of(Token);
+    private static readonly string TokenText = Hex.Encode(Token);
     private static readonly ChainOptions Chain = new()
     {
         Name = "local",

@@ -176,7 +176,7 @@ public class PostingsTests
     {
         var (books, token) = (new Books(), Enumerable.Repeat((byte)3, 20).ToArray());
         ChargeAuthorization Signed(string nonce, ulong micro) =>
-            new(5, Hex.Of(token), "0x" + new string('a', 40), "0x" + new string('b', 40), Amount.MicroUsdc(micro), 0, 9, nonce, "0x");
+            new(5, Hex.Encode(token), "0x" + new string('a', 40), "0x" + new string('b', 40), Amount.MicroUsdc(micro), 0, 9, nonce, "0x");
         void Happened(object e) => books.Post("charge-0xaaaa:USDC", e);
         Happened(new ChargedPayerEvents.Listed(new PayerKey("0xaaaa:USDC")));
         Happened(new ChargeEvents.Accepted(Signed("0x01", 100), "f", null, DateTimeOffset.UnixEpoch));
