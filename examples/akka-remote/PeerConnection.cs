@@ -23,12 +23,12 @@ public sealed class PeerConnection : IAsyncDisposable
     public PeerConnection(string address, string keyFile)
     {
         var certificates = X509CertificateLoader.LoadPkcs12CollectionFromFile(keyFile, null);
-        var own = certificates.Single(certificate => certificate.HasPrivateKey);
-        var peers = certificates.Single(certificate => !certificate.HasPrivateKey);
+        var clientCertificate = certificates.Single(certificate => certificate.HasPrivateKey);
+        var peerCertificate = certificates.Single(certificate => !certificate.HasPrivateKey);
 
         // Pin the peer's certificate by comparing its exact bytes. Host names and certificate authorities are not checked.
-        var tls = new DotNettySslSetup(own, suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
-            presented is not null && presented.RawDataMemory.Span.SequenceEqual(peers.RawData)
+        var tls = new DotNettySslSetup(clientCertificate, suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
+            presented is not null && presented.RawDataMemory.Span.SequenceEqual(peerCertificate.RawData)
         );
         var settings = ConfigurationFactory.ParseString(
             """
@@ -57,11 +57,11 @@ public sealed class PeerConnection : IAsyncDisposable
     /// <summary>Sends a request to the peer and returns its response.</summary>
     /// <exception cref="InvalidOperationException">The peer rejected the request. The exception message contains the reason.</exception>
     /// <exception cref="AskTimeoutException">The peer did not respond, because it is unreachable or the key was revoked.</exception>
-    public async Task<TAnswer> AskAsync<TAnswer>(IMessage request, TimeSpan? timeout = null)
-        where TAnswer : class, IMessage =>
+    public async Task<TResponse> AskAsync<TResponse>(IMessage request, TimeSpan? timeout = null)
+        where TResponse : class, IMessage =>
         await _peer.Ask<IMessage>(request, timeout ?? Timeout) switch
         {
-            TAnswer answer => answer,
+            TResponse response => response,
             RequestRefused refused => throw new InvalidOperationException($"{refused.Code}: {refused.Message}"),
             var other => throw new InvalidOperationException($"Unexpected response to {request.Descriptor.Name}: {other.Descriptor.Name}."),
         };
