@@ -6,16 +6,16 @@ namespace Hyperspace.Fuzz;
 /// <summary>Runs a fuzzing campaign that prints its progress, saves findings in the source tree, and exits if an input hangs.</summary>
 internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options)
 {
-    private static readonly TimeSpan Hang = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan HangTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private const int SecondsBetweenLines = 30;
-    private readonly CorpusFolder _corpus = CorpusFolder.Of(target);
+    private readonly CorpusFolder _corpus = CorpusFolder.ForTarget(target);
 
     /// <summary>Runs the campaign to completion. Returns false if there were findings.</summary>
     public bool Run(bool minimise)
     {
         using var last = new LastInput(target.Name);
-        var campaign = new Campaign(target, options) { Found = Found, Executing = last.Write };
+        var campaign = new Campaign(target, options) { OnFinding = OnFinding, OnExecuting = last.Write };
         Console.WriteLine($"{target.Name}: seed {options.Seed}, {_corpus.Read().Count} inputs in the corpus; the current input is written to {last.Path}");
         var ticks = 0;
         using (new Timer(_ => Watch(campaign, ++ticks), null, Interval, Interval))
@@ -26,9 +26,9 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
         Print(campaign.Status, "finished");
         if (minimise)
         {
-            var essence = campaign.Essence();
-            _corpus.Replace(essence);
-            Console.WriteLine($"{target.Name}: saved a corpus of {essence.Count} inputs, {essence.Sum(e => (long)e.Length)} bytes");
+            var minimalCorpus = campaign.MinimizeCorpus();
+            _corpus.Replace(minimalCorpus);
+            Console.WriteLine($"{target.Name}: saved a corpus of {minimalCorpus.Count} inputs, {minimalCorpus.Sum(e => (long)e.Length)} bytes");
         }
 
         return campaign.Findings.Count == 0;
@@ -36,9 +36,9 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
 
     private void Watch(Campaign campaign, int ticks)
     {
-        if (campaign.Current is var (input, since) && since > Hang)
+        if (campaign.Current is var (input, since) && since > HangTimeout)
         {
-            Found(input, new Finding("hang", $"An input did not finish within {Hang.TotalSeconds} s."));
+            OnFinding(input, new Finding("hang", $"An input did not finish within {HangTimeout.TotalSeconds} s."));
             Environment.Exit(3);
         }
 
@@ -48,7 +48,7 @@ internal sealed class ConsoleCampaign(FuzzTarget target, CampaignOptions options
         }
     }
 
-    private void Found(byte[] input, Finding finding)
+    private void OnFinding(byte[] input, Finding finding)
     {
         Console.WriteLine($"{target.Name}: FOUND {finding.Kind}, input saved as {_corpus.AddCrash(input)}: {Convert.ToHexStringLower(input)}");
         Console.WriteLine(finding.Detail);

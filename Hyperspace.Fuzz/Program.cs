@@ -32,4 +32,4 @@ root.SetAction(parsed =>
 });
 
 // // Everything runs in a second copy of this program that is bound to the instrumented library.
-return InstrumentedLibrary.IsEntered ? root.Parse(args).Invoke() : (int)new InstrumentedLibrary().Program.EntryPoint!.Invoke(null, [args])!;
+return InstrumentedLibrary.IsCurrent ? root.Parse(args).Invoke() : (int)new InstrumentedLibrary().Program.EntryPoint!.Invoke(null, [args])!;

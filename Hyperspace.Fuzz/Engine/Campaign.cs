@@ -37,7 +37,7 @@ public sealed class Campaign
     private readonly CoverageMap _coverage = new();
     private readonly List<byte[]> _corpus = [];
     private readonly Dictionary<int, int> _smallest = [];
-    private readonly HashSet<string> _places = [];
+    private readonly HashSet<string> _findingKeys = [];
     private readonly List<(byte[] Input, Finding Finding)> _findings = [];
     private readonly long _start = Stopwatch.GetTimestamp();
     private List<int> _favoured = [];
@@ -57,10 +57,10 @@ public sealed class Campaign
     public CampaignOptions Options { get; }
 
     /// <summary>A callback that is invoked for each finding, after its input has been minimized.</summary>
-    public Action<byte[], Finding>? Found { get; init; }
+    public Action<byte[], Finding>? OnFinding { get; init; }
 
     /// <summary>A callback that is invoked before each execution, so that the input can be saved in case the process crashes.</summary>
-    public Action<byte[]>? Executing { get; init; }
+    public Action<byte[]>? OnExecuting { get; init; }
 
     /// <summary>The findings so far, each with its minimized input.</summary>
     public IReadOnlyList<(byte[] Input, Finding Finding)> Findings => _findings;
@@ -75,9 +75,9 @@ public sealed class Campaign
     public void Run()
     {
         // // Run the seeds once first. Static constructors run only once and would otherwise count as new coverage for the first input.
-        var seeds = CorpusFolder.Of(_target).Read().Concat(_target.Seeds()).Append([]).ToList();
-        seeds.ForEach(s => Execution.Judge(_target, s));
-        seeds.ForEach(Try);
+        var seeds = CorpusFolder.ForTarget(_target).Read().Concat(_target.Seeds()).Append([]).ToList();
+        seeds.ForEach(s => Execution.Check(_target, s));
+        seeds.ForEach(Execute);
         if (_corpus.Count == 0)
         {
             _corpus.AddRange(seeds);
@@ -85,44 +85,44 @@ public sealed class Campaign
 
         while (Stopwatch.GetElapsedTime(_start) < Options.Duration && _executions < Options.MaxExecutions && _findings.Count < Options.MaxFindings)
         {
-            Try(_mutator.Mutate(Pick(), _corpus[_random.Next(_corpus.Count)]));
+            Execute(_mutator.Mutate(PickParent(), _corpus[_random.Next(_corpus.Count)]));
         }
     }
 
     /// <summary>Returns the fewest inputs that together cover all discovered edges. Each input is shrunk as far as its edges allow.</summary>
-    public IReadOnlyList<byte[]> Essence()
+    public IReadOnlyList<byte[]> MinimizeCorpus()
     {
-        var footprints = _corpus.ConvertAll(input => (Input: input, Edges: EdgesOf(input)));
+        var footprints = _corpus.ConvertAll(input => (Input: input, Edges: GetEdges(input)));
         var missing = footprints.SelectMany(f => f.Edges).ToHashSet();
         var chosen = new List<byte[]>();
         while (missing.Count > 0)
         {
             var best = footprints.MaxBy(f => (f.Edges.Count(missing.Contains), -f.Input.Length));
-            var news = best.Edges.Where(missing.Contains).ToList();
-            chosen.Add(Reduction.Shrink(best.Input, candidate => news.TrueForAll(EdgesOf(candidate).Contains)));
-            missing.ExceptWith(news);
+            var newEdges = best.Edges.Where(missing.Contains).ToList();
+            chosen.Add(InputMinimizer.Shrink(best.Input, candidate => newEdges.TrueForAll(GetEdges(candidate).Contains)));
+            missing.ExceptWith(newEdges);
         }
 
         return chosen;
     }
 
-    private HashSet<int> EdgesOf(byte[] input)
+    private HashSet<int> GetEdges(byte[] input)
     {
         _coverage.Begin();
-        Execution.Judge(_target, input);
-        return _coverage.Footprint();
+        Execution.Check(_target, input);
+        return _coverage.GetCoveredEdges();
     }
 
-    private byte[] Pick() =>
+    private byte[] PickParent() =>
         _favoured.Count > 0 && _random.NextDouble() < FavouredShare ? _corpus[_favoured[_random.Next(_favoured.Count)]] : _corpus[_random.Next(_corpus.Count)];
 
-    private void Try(byte[] input)
+    private void Execute(byte[] input)
     {
-        Executing?.Invoke(input);
+        OnExecuting?.Invoke(input);
         Volatile.Write(ref _current, input);
         Volatile.Write(ref _currentSince, Stopwatch.GetTimestamp());
         _coverage.Begin();
-        var finding = Execution.Judge(_target, input);
+        var finding = Execution.Check(_target, input);
         _executions++;
         if (finding is not null)
         {
@@ -130,17 +130,17 @@ public sealed class Campaign
         }
         else if (_coverage.End())
         {
-            Keep(input);
+            AddToCorpus(input);
         }
     }
 
-    private void Keep(byte[] input)
+    private void AddToCorpus(byte[] input)
     {
         var index = _corpus.Count;
         _corpus.Add(input);
-        foreach (var edge in _coverage.Footprint())
+        foreach (var edge in _coverage.GetCoveredEdges())
         {
-            if (!_smallest.TryGetValue(edge, out var holder) || _corpus[holder].Length > input.Length)
+            if (!_smallest.TryGetValue(edge, out var smallestIndex) || _corpus[smallestIndex].Length > input.Length)
             {
                 _smallest[edge] = index;
             }
@@ -151,16 +151,16 @@ public sealed class Campaign
 
     private void Report(byte[] input, Finding finding)
     {
-        if (_places.Add(PlaceOf(finding)))
+        if (_findingKeys.Add(GetFindingKey(finding)))
         {
-            var smallest = Reduction.Shrink(input, candidate => Execution.Judge(_target, candidate) is { } f && PlaceOf(f) == PlaceOf(finding));
+            var smallest = InputMinimizer.Shrink(input, candidate => Execution.Check(_target, candidate) is { } f && GetFindingKey(f) == GetFindingKey(finding));
             _findings.Add((smallest, finding));
-            Found?.Invoke(smallest, finding);
+            OnFinding?.Invoke(smallest, finding);
         }
     }
 
     /// <summary>Returns the key that deduplicates findings. The key is the finding's kind and, for exceptions, the innermost stack frame.</summary>
-    private static string PlaceOf(Finding finding) =>
+    private static string GetFindingKey(Finding finding) =>
         finding.Kind
         + finding
             .Detail.Split('\n')

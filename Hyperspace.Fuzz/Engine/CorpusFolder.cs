@@ -14,10 +14,10 @@ public sealed class CorpusFolder(string folder)
         typeof(CorpusFolder).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().First(a => a.Key == "FuzzCorpusFolder").Value!;
 
     /// <summary>Returns the corpus of a target.</summary>
-    public static CorpusFolder Of(FuzzTarget target) => new(Path.Combine(Root, target.Name));
+    public static CorpusFolder ForTarget(FuzzTarget target) => new(Path.Combine(Root, target.Name));
 
     /// <summary>Returns all inputs, crashes first, or an empty list if the folder does not exist.</summary>
-    public IReadOnlyList<byte[]> Read() => [.. Files().Select(File.ReadAllBytes)];
+    public IReadOnlyList<byte[]> Read() => [.. GetFiles().Select(File.ReadAllBytes)];
 
     /// <summary>Saves an input that violated an invariant, and returns the file name.</summary>
     public string AddCrash(byte[] input) => Write(CrashPrefix, input);
@@ -25,7 +25,7 @@ public sealed class CorpusFolder(string folder)
     /// <summary>Replaces all inputs except the crashes.</summary>
     public void Replace(IEnumerable<byte[]> inputs)
     {
-        foreach (var file in Files().Where(f => !IsCrash(f)))
+        foreach (var file in GetFiles().Where(f => !IsCrash(f)))
         {
             File.Delete(file);
         }
@@ -37,11 +37,11 @@ public sealed class CorpusFolder(string folder)
     }
 
     /// <summary>Returns the inputs that once violated an invariant.</summary>
-    public IReadOnlyList<byte[]> Crashes() => [.. Files().Where(IsCrash).Select(File.ReadAllBytes)];
+    public IReadOnlyList<byte[]> ReadCrashes() => [.. GetFiles().Where(IsCrash).Select(File.ReadAllBytes)];
 
     private static bool IsCrash(string file) => Path.GetFileName(file).StartsWith(CrashPrefix, StringComparison.Ordinal);
 
-    private IEnumerable<string> Files() =>
+    private IEnumerable<string> GetFiles() =>
         Directory.Exists(folder) ? Directory.GetFiles(folder).OrderBy(f => !IsCrash(f)).ThenBy(f => f, StringComparer.Ordinal) : [];
 
     private string Write(string prefix, byte[] input)

@@ -10,16 +10,16 @@ namespace Hyperspace.Fuzz.Engine;
 internal sealed unsafe class CoverageMap
 {
     private const int Size = 1 << 16;
-    private static readonly byte[] Classes = BuildClasses();
+    private static readonly byte[] Buckets = BuildBuckets();
     private readonly byte[] _seen = new byte[Size];
 
-    public CoverageMap() => Provide();
+    public CoverageMap() => EnsureAllocated();
 
     /// <summary>
     /// Allocates the map in which instrumented code counts hits. The map lives as long as the process, because instrumented code may run on any thread at any
     /// time.
     /// </summary>
-    public static void Provide()
+    public static void EnsureAllocated()
     {
         if (Trace.SharedMem is null)
         {
@@ -40,7 +40,7 @@ internal sealed unsafe class CoverageMap
     /// <summary>Records the coverage of an execution. Returns true if it covered a new edge or a new hit count bucket.</summary>
     public bool End()
     {
-        var news = false;
+        var hasNewCoverage = false;
         var words = new ReadOnlySpan<ulong>(Trace.SharedMem, Size / sizeof(ulong));
         for (var word = 0; word < words.Length; word++)
         {
@@ -51,40 +51,40 @@ internal sealed unsafe class CoverageMap
 
             for (var edge = word * sizeof(ulong); edge < (word + 1) * sizeof(ulong); edge++)
             {
-                var newBits = Classes[Trace.SharedMem[edge]] & ~_seen[edge];
+                var newBits = Buckets[Trace.SharedMem[edge]] & ~_seen[edge];
                 if (newBits != 0)
                 {
                     Edges += _seen[edge] == 0 ? 1 : 0;
                     _seen[edge] |= (byte)newBits;
-                    news = true;
+                    hasNewCoverage = true;
                 }
             }
         }
 
-        return news;
+        return hasNewCoverage;
     }
 
     /// <summary>Returns the edges covered by the last execution.</summary>
-    public HashSet<int> Footprint()
+    public HashSet<int> GetCoveredEdges()
     {
-        var footprint = new HashSet<int>();
+        var edges = new HashSet<int>();
         for (var edge = 0; edge < Size; edge++)
         {
             if (Trace.SharedMem[edge] != 0)
             {
-                footprint.Add(edge);
+                edges.Add(edge);
             }
         }
 
-        return footprint;
+        return edges;
     }
 
-    private static byte[] BuildClasses()
+    private static byte[] BuildBuckets()
     {
-        var classes = new byte[256];
-        for (var count = 1; count < classes.Length; count++)
+        var buckets = new byte[256];
+        for (var count = 1; count < buckets.Length; count++)
         {
-            classes[count] = count switch
+            buckets[count] = count switch
             {
                 <= 3 => (byte)(1 << (count - 1)),
                 < 8 => 8,
@@ -95,6 +95,6 @@ internal sealed unsafe class CoverageMap
             };
         }
 
-        return classes;
+        return buckets;
     }
 }

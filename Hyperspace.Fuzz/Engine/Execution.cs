@@ -11,35 +11,35 @@ public sealed record Finding(string Kind, string Detail);
 public static class Execution
 {
     /// <summary>
-    /// The maximum time for one input, measured as the fastest of <see cref="Attempts"/> attempts. It is far above the time of any legitimate input, so machine
+    /// The maximum time for one input, measured as the fastest of <see cref="MaxAttempts"/> attempts. It is far above the time of any legitimate input, so machine
     /// load does not cause false findings.
     /// </summary>
-    public static readonly TimeSpan Slow = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// The number of times that an input must exceed the allocation or time limit to count as a finding. The first execution may initialize types, and a later
     /// one may be preempted.
     /// </summary>
-    private const int Attempts = 4;
+    private const int MaxAttempts = 4;
 
     /// <summary>Executes an input and returns the finding, or null if all invariants and limits held.</summary>
-    public static Finding? Judge(FuzzTarget target, byte[] input)
+    public static Finding? Check(FuzzTarget target, byte[] input)
     {
         var bound = target.AllocationConstant + (target.AllocationPerByte * input.Length);
         for (var attempt = 1; ; attempt++)
         {
-            var (finding, allocated, elapsed) = Once(target, input);
+            var (finding, allocated, elapsed) = RunOnce(target, input);
             if (finding is not null)
             {
                 return finding;
             }
 
-            if (allocated <= bound && elapsed <= Slow)
+            if (allocated <= bound && elapsed <= MaxDuration)
             {
                 return null;
             }
 
-            if (attempt == Attempts)
+            if (attempt == MaxAttempts)
             {
                 return allocated > bound
                     ? new Finding("allocation", $"A {input.Length}-byte input allocated {allocated} bytes; the maximum is {bound}.")
@@ -48,7 +48,7 @@ public static class Execution
         }
     }
 
-    private static (Finding? Finding, long Allocated, TimeSpan Elapsed) Once(FuzzTarget target, byte[] input)
+    private static (Finding? Finding, long Allocated, TimeSpan Elapsed) RunOnce(FuzzTarget target, byte[] input)
     {
         var start = Stopwatch.GetTimestamp();
         var before = GC.GetAllocatedBytesForCurrentThread();
@@ -57,7 +57,7 @@ public static class Execution
         {
             target.Run(input);
         }
-        catch (Exception e) when (e is not BrokenInvariantException && target.Expects(e))
+        catch (Exception e) when (e is not BrokenInvariantException && target.IsExpectedException(e))
         {
             // // The protocol's own error is the expected result of invalid input.
         }

@@ -19,7 +19,7 @@ public sealed record FuzzTarget(string Name, FuzzBody Run, Func<IEnumerable<byte
     public long AllocationPerByte { get; init; } = 128;
 
     /// <summary>Returns whether an exception is the protocol's normal response to invalid input. Every other exception is a finding.</summary>
-    public required Func<Exception, bool> Expects { get; init; }
+    public required Func<Exception, bool> IsExpectedException { get; init; }
 
     /// <summary>Byte sequences that are meaningful in the protocol, for use in mutations.</summary>
     public IReadOnlyList<byte[]> Dictionary { get; init; } = [];
@@ -32,11 +32,11 @@ public sealed class BrokenInvariantException(string message) : Exception(message
 internal static class Invariant
 {
     /// <exception cref="BrokenInvariantException">The condition is false.</exception>
-    public static void Holds(bool statement, string what)
+    public static void Assert(bool condition, string message)
     {
-        if (!statement)
+        if (!condition)
         {
-            throw new BrokenInvariantException(what);
+            throw new BrokenInvariantException(message);
         }
     }
 }

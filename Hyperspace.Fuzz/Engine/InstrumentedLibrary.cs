@@ -17,7 +17,7 @@ public sealed class InstrumentedLibrary : AssemblyLoadContext
     public InstrumentedLibrary()
         : base("instrumented")
     {
-        CoverageMap.Provide();
+        CoverageMap.EnsureAllocated();
         Program = LoadFromAssemblyPath(typeof(InstrumentedLibrary).Assembly.Location);
     }
 
@@ -25,7 +25,7 @@ public sealed class InstrumentedLibrary : AssemblyLoadContext
     public Assembly Program { get; }
 
     /// <summary>Whether the calling code runs in an instrumented load context.</summary>
-    public static bool IsEntered => GetLoadContext(typeof(InstrumentedLibrary).Assembly) is { } context && context != Default;
+    public static bool IsCurrent => GetLoadContext(typeof(InstrumentedLibrary).Assembly) is { } context && context != Default;
 
     /// <inheritdoc/>
     protected override Assembly? Load(AssemblyName assemblyName) => assemblyName.Name == Library ? LoadFromStream(new MemoryStream(_instrumented)) : null;

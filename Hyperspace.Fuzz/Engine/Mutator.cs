@@ -119,7 +119,7 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
                 break;
             case 11:
                 // // Write a length that matches the remaining bytes, or is slightly off.
-                Overwrite(buffer, at, VarintOf((ulong)Math.Max(0, buffer.Count - at + random.Next(-3, 3))));
+                Overwrite(buffer, at, EncodeVarint((ulong)Math.Max(0, buffer.Count - at + random.Next(-3, 3))));
                 break;
             default:
                 buffer.RemoveRange(at, buffer.Count - at);
@@ -153,12 +153,12 @@ internal sealed class Mutator(Random random, int maxLength, IReadOnlyList<byte[]
                 BinaryPrimitives.WriteUInt64LittleEndian(bytes, value);
                 return bytes[..(1 << random.Next(4))];
             default:
-                return VarintOf(value);
+                return EncodeVarint(value);
         }
     }
 
     // // This is a separate encoder, because the encoder under test must not generate its own test inputs.
-    private static byte[] VarintOf(ulong value)
+    private static byte[] EncodeVarint(ulong value)
     {
         var bytes = new List<byte>(10);
         for (; value >= 0x80; value >>= 7)

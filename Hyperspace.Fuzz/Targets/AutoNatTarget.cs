@@ -18,7 +18,7 @@ internal static class AutoNatTarget
     public static FuzzTarget Create() =>
         new("autonat", Run, Seeds)
         {
-            Expects = e => e is AutoNatException,
+            IsExpectedException = e => e is AutoNatException,
 
             // // One byte can be a complete empty message, which allocates a reader, its task and the objects for the checks.
             AllocationPerByte = 4096,
@@ -36,17 +36,17 @@ internal static class AutoNatTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var stream = new ByteStream(input.ToArray(), 100);
-        while (stream.Left > 0)
+        while (stream.Remaining > 0)
         {
-            var message = AutoNatMessages.ReadAsync(stream, default).Now();
+            var message = AutoNatMessages.ReadAsync(stream, default).GetCompletedResult();
             var dialled = AutoNatMessages.DialBackAddresses(message.Dial?.Peer?.Addrs ?? [], Observed, Options);
-            Invariant.Holds(
+            Invariant.Assert(
                 dialled.Count <= Options.MaxDials && dialled.Distinct().Count() == dialled.Count,
                 "The dial-back addresses exceed the limit or contain a duplicate."
             );
-            Invariant.Holds(dialled.All(a => a.Components[0].Value == Observed.ToString() && a.PeerId is null), "A third party would be dialed.");
+            Invariant.Assert(dialled.All(a => a.Components[0].Value == Observed.ToString() && a.PeerId is null), "A third party would be dialed.");
             _ = message.DialResponse is { HasAddr: true } response ? AutoNatMessages.Read(response.Addr) : null;
-            Invariant.Holds(Message.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(message)).Equals(message), "A message changed in a serialization round trip.");
+            Invariant.Assert(Message.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(message)).Equals(message), "A message changed in a serialization round trip.");
         }
     }
 

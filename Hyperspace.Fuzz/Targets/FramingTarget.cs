@@ -14,7 +14,7 @@ internal static class FramingTarget
     public static FuzzTarget Create() =>
         new("framing", Run, Seeds)
         {
-            Expects = e => e is MessageFramingException or EndOfStreamException or InvalidDataException,
+            IsExpectedException = e => e is MessageFramingException or EndOfStreamException or InvalidDataException,
 
             // // One byte can be a complete empty message, which allocates a reader and its task.
             AllocationPerByte = 512,
@@ -29,8 +29,8 @@ internal static class FramingTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        var mode = reader.Byte() % 3;
-        var piece = reader.Byte() + 1;
+        var mode = reader.ReadByte() % 3;
+        var chunkSize = reader.ReadByte() + 1;
         var bytes = reader.Rest.ToArray();
         switch (mode)
         {
@@ -38,10 +38,10 @@ internal static class FramingTarget
                 RunVarint(bytes);
                 break;
             case 1:
-                RunMessages(bytes, new ByteStream(bytes, piece));
+                RunMessages(bytes, new ByteStream(bytes, chunkSize));
                 break;
             default:
-                RunFrames(bytes, new ByteStream(bytes, piece));
+                RunFrames(bytes, new ByteStream(bytes, chunkSize));
                 break;
         }
     }
@@ -51,13 +51,13 @@ internal static class FramingTarget
         var status = Varint.TryRead(bytes, out var value, out var consumed);
         if (status == OperationStatus.Done)
         {
-            Span<byte> again = stackalloc byte[10];
-            Invariant.Holds(again[..Varint.Write(again, value)].SequenceEqual(bytes[..consumed]), "A non-canonical varint was accepted.");
-            Invariant.Holds(Varint.SizeOf(value) == consumed, "SizeOf does not match the encoded length.");
+            Span<byte> reencoded = stackalloc byte[10];
+            Invariant.Assert(reencoded[..Varint.Write(reencoded, value)].SequenceEqual(bytes[..consumed]), "A non-canonical varint was accepted.");
+            Invariant.Assert(Varint.SizeOf(value) == consumed, "SizeOf does not match the encoded length.");
         }
         else
         {
-            Invariant.Holds(
+            Invariant.Assert(
                 status == OperationStatus.InvalidData || bytes.Length < Varint.MaxLength,
                 "The varint reader requested more data although it had the maximum varint length."
             );
@@ -67,26 +67,26 @@ internal static class FramingTarget
     private static void RunMessages(byte[] bytes, ByteStream stream)
     {
         var written = new ArrayBufferWriter<byte>(bytes.Length + 1);
-        while (stream.ReadMessageAsync(MaxMessage).Now() is { } message)
+        while (stream.ReadMessageAsync(MaxMessage).GetCompletedResult() is { } message)
         {
             Varint.Write(written, (ulong)message.Length);
             written.Write(message);
         }
 
-        Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes), "The decoded messages do not match the input bytes.");
+        Invariant.Assert(written.WrittenSpan.SequenceEqual(bytes), "The decoded messages do not match the input bytes.");
     }
 
     private static void RunFrames(byte[] bytes, ByteStream stream)
     {
         var written = new ArrayBufferWriter<byte>(bytes.Length + 1);
         using var reader = new RpcFrameReader(stream, MaxMessage);
-        while (reader.ReadAsync(default).Now() is { } frame)
+        while (reader.ReadAsync(default).GetCompletedResult() is { } frame)
         {
             Varint.Write(written, (ulong)frame.Length);
             written.Write(frame.Span);
         }
 
-        Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes), "The decoded frames do not match the input bytes.");
+        Invariant.Assert(written.WrittenSpan.SequenceEqual(bytes), "The decoded frames do not match the input bytes.");
     }
 
     private static IEnumerable<byte[]> Seeds() =>

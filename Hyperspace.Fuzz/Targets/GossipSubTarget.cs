@@ -20,7 +20,7 @@ internal static class GossipSubTarget
         new("gossipsub", Run, Seeds)
         {
             // // The codec never throws. It returns null for unreadable input and marks inauthentic messages as invalid.
-            Expects = _ => false,
+            IsExpectedException = _ => false,
 
             // // Large enough to exceed the limit on items per RPC.
             MaxLength = 24 * 1024,
@@ -45,7 +45,7 @@ internal static class GossipSubTarget
     {
         var reader = new InputReader(input);
         var topics = new TopicTable();
-        if ((reader.Byte() & 1) == 1)
+        if ((reader.ReadByte() & 1) == 1)
         {
             if (SignedMessage.Parse(reader.Rest, topics, Parameters.MaxTopicLength, Parameters.MessageIdForm) is { } message)
             {
@@ -67,69 +67,69 @@ internal static class GossipSubTarget
         }
 
         // // The control part must survive a serialization round trip.
-        var again = new GossipRpc();
+        var roundTripped = new GossipRpc();
         foreach (var frame in GossipRpcCodec.EncodeControl(rpc, MaxFrame))
         {
             var length = Varint.Read(frame, out var prefix);
-            Invariant.Holds(length == (ulong)(frame.Length - prefix), "A frame's length prefix does not match its length.");
+            Invariant.Assert(length == (ulong)(frame.Length - prefix), "A frame's length prefix does not match its length.");
             var part = GossipRpcCodec.Decode(frame.AsSpan(prefix), topics, Parameters);
-            Invariant.Holds(part is not null, "An encoded RPC could not be decoded.");
-            (again.Subscriptions ??= []).AddRange(part!.Subscriptions ?? []);
-            (again.Graft ??= []).AddRange(part.Graft ?? []);
-            (again.Prune ??= []).AddRange(part.Prune ?? []);
-            (again.IWant ??= []).AddRange(part.IWant ?? []);
-            (again.IDontWant ??= []).AddRange(part.IDontWant ?? []);
-            (again.IHave ??= []).AddRange(part.IHave ?? []);
+            Invariant.Assert(part is not null, "An encoded RPC could not be decoded.");
+            (roundTripped.Subscriptions ??= []).AddRange(part!.Subscriptions ?? []);
+            (roundTripped.Graft ??= []).AddRange(part.Graft ?? []);
+            (roundTripped.Prune ??= []).AddRange(part.Prune ?? []);
+            (roundTripped.IWant ??= []).AddRange(part.IWant ?? []);
+            (roundTripped.IDontWant ??= []).AddRange(part.IDontWant ?? []);
+            (roundTripped.IHave ??= []).AddRange(part.IHave ?? []);
         }
 
-        Invariant.Holds((again.Subscriptions ?? []).SequenceEqual(rpc.Subscriptions ?? []), "Subscriptions changed in a serialization round trip.");
-        Invariant.Holds((again.Graft ?? []).SequenceEqual(rpc.Graft ?? []), "GRAFTs changed in a serialization round trip.");
-        Invariant.Holds((again.Prune ?? []).Select(Text).SequenceEqual((rpc.Prune ?? []).Select(Text)), "PRUNEs changed in a serialization round trip.");
-        Invariant.Holds(Same(again.IWant, rpc.IWant), "IWANTs changed in a serialization round trip.");
-        Invariant.Holds(Same(again.IDontWant, rpc.IDontWant), "IDONTWANTs changed in a serialization round trip.");
-        Invariant.Holds((again.IHave ?? []).Sum(i => i.Ids.Count) == (rpc.IHave ?? []).Sum(i => i.Ids.Count), "IHAVEs changed in a serialization round trip.");
+        Invariant.Assert((roundTripped.Subscriptions ?? []).SequenceEqual(rpc.Subscriptions ?? []), "Subscriptions changed in a serialization round trip.");
+        Invariant.Assert((roundTripped.Graft ?? []).SequenceEqual(rpc.Graft ?? []), "GRAFTs changed in a serialization round trip.");
+        Invariant.Assert((roundTripped.Prune ?? []).Select(FormatPrune).SequenceEqual((rpc.Prune ?? []).Select(FormatPrune)), "PRUNEs changed in a serialization round trip.");
+        Invariant.Assert(AreEqual(roundTripped.IWant, rpc.IWant), "IWANTs changed in a serialization round trip.");
+        Invariant.Assert(AreEqual(roundTripped.IDontWant, rpc.IDontWant), "IDONTWANTs changed in a serialization round trip.");
+        Invariant.Assert((roundTripped.IHave ?? []).Sum(i => i.Ids.Count) == (rpc.IHave ?? []).Sum(i => i.Ids.Count), "IHAVEs changed in a serialization round trip.");
     }
 
     private static void Check(GossipRpc rpc)
     {
-        Invariant.Holds(
+        Invariant.Assert(
             (rpc.Subscriptions?.Count ?? 0) <= GossipSubLimits.MaxItems && (rpc.Messages?.Count ?? 0) <= GossipSubLimits.MaxItems,
             "The number of decoded subscriptions or messages exceeds the limit."
         );
-        Invariant.Holds(
+        Invariant.Assert(
             (rpc.IWant?.Count ?? 0) <= GossipSubLimits.MaxItems
                 && (rpc.Graft?.Count ?? 0) <= GossipSubLimits.MaxItems
                 && (rpc.Prune?.Count ?? 0) <= GossipSubLimits.MaxItems,
             "The number of decoded control items exceeds the limit."
         );
-        Invariant.Holds((rpc.Subscriptions ?? []).All(s => s.Topic.Length is > 0 and <= 256), "A topic name is empty or too long.");
-        Invariant.Holds((rpc.IHave ?? []).All(i => i.Topic.Length is > 0 and <= 256 && i.Ids.Count > 0), "An IHAVE has an invalid topic or no IDs.");
+        Invariant.Assert((rpc.Subscriptions ?? []).All(s => s.Topic.Length is > 0 and <= 256), "A topic name is empty or too long.");
+        Invariant.Assert((rpc.IHave ?? []).All(i => i.Topic.Length is > 0 and <= 256 && i.Ids.Count > 0), "An IHAVE has an invalid topic or no IDs.");
     }
 
     private static void Check(SignedMessage message, TopicTable topics)
     {
         if (message.Authenticity == Authenticity.Unchecked)
         {
-            var again = SignedMessage.Parse(message.Encoded.Span, topics, Parameters.MaxTopicLength, Parameters.MessageIdForm);
-            Invariant.Holds(
-                again is not null && again.Key == message.Key && again.Topic == message.Topic && again.SequenceNumber == message.SequenceNumber,
+            var roundTripped = SignedMessage.Parse(message.Encoded.Span, topics, Parameters.MaxTopicLength, Parameters.MessageIdForm);
+            Invariant.Assert(
+                roundTripped is not null && roundTripped.Key == message.Key && roundTripped.Topic == message.Topic && roundTripped.SequenceNumber == message.SequenceNumber,
                 "A forwarded message has a different key, topic or sequence number."
             );
-            Invariant.Holds(
-                again!.Data.Span.SequenceEqual(message.Data.Span) && again.Encoded.Span.SequenceEqual(message.Encoded.Span),
+            Invariant.Assert(
+                roundTripped!.Data.Span.SequenceEqual(message.Data.Span) && roundTripped.Encoded.Span.SequenceEqual(message.Encoded.Span),
                 "A forwarded message's bytes changed when it was parsed again."
             );
-            Invariant.Holds(
+            Invariant.Assert(
                 message.Authenticate(new AuthorCache()) is Authenticity.Valid or Authenticity.Invalid,
                 "An authenticated message is marked neither valid nor invalid."
             );
         }
     }
 
-    private static string Text(Prune prune) =>
+    private static string FormatPrune(Prune prune) =>
         $"{prune.Topic} {prune.BackoffSeconds} {string.Join(' ', (prune.Peers ?? []).Select(p => $"{p.Peer} {Convert.ToHexString(p.SignedRecord ?? [])}"))}";
 
-    private static bool Same(List<ReadOnlyMemory<byte>>? a, List<ReadOnlyMemory<byte>>? b) =>
+    private static bool AreEqual(List<ReadOnlyMemory<byte>>? a, List<ReadOnlyMemory<byte>>? b) =>
         (a?.Count ?? 0) == (b?.Count ?? 0) && (a ?? []).Zip(b ?? []).All(pair => pair.First.Span.SequenceEqual(pair.Second.Span));
 
     private static IEnumerable<byte[]> Seeds()

@@ -19,7 +19,7 @@ internal static class IdentifyTarget
     public static FuzzTarget Create() =>
         new("identify", Run, Seeds)
         {
-            Expects = e => e is IdentifyException,
+            IsExpectedException = e => e is IdentifyException,
 
             // // The message is decoded, encoded and decoded again.
             AllocationPerByte = 512,
@@ -43,41 +43,41 @@ internal static class IdentifyTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        var bytes = (reader.Byte() % 3) switch
+        var bytes = (reader.ReadByte() % 3) switch
         {
             0 => reader.Rest.ToArray(),
             1 => new Identify { SignedPeerRecord = ByteString.CopyFrom(reader.Rest) }.ToByteArray(),
-            _ => new Identify { SignedPeerRecord = ByteString.CopyFrom(Envelope(reader.Rest)) }.ToByteArray(),
+            _ => new Identify { SignedPeerRecord = ByteString.CopyFrom(CreateEnvelope(reader.Rest)) }.ToByteArray(),
         };
         var message = IdentifyMessage.Decode(bytes, Keys.PeerId);
-        Invariant.Holds(message.ListenAddresses.Count <= 64 && message.Protocols.Count <= 256, "The number of decoded addresses or protocols exceeds the limit.");
-        Invariant.Holds(message.Protocols.All(p => p.Length is > 0 and <= 256), "A protocol name is empty or too long.");
-        Invariant.Holds((message.AgentVersion?.Length ?? 0) <= 256, "The agent version is too long.");
+        Invariant.Assert(message.ListenAddresses.Count <= 64 && message.Protocols.Count <= 256, "The number of decoded addresses or protocols exceeds the limit.");
+        Invariant.Assert(message.Protocols.All(p => p.Length is > 0 and <= 256), "A protocol name is empty or too long.");
+        Invariant.Assert((message.AgentVersion?.Length ?? 0) <= 256, "The agent version is too long.");
 
-        var again = IdentifyMessage.Decode(message.Encode(Keys), Keys.PeerId);
-        Invariant.Holds(again.ListenAddresses.SequenceEqual(message.ListenAddresses), "The addresses changed in a serialization round trip.");
-        Invariant.Holds(again.Protocols.SequenceEqual(message.Protocols), "The protocols changed in a serialization round trip.");
-        Invariant.Holds(Equals(again.ObservedAddress, message.ObservedAddress), "The observed address changed in a serialization round trip.");
-        Invariant.Holds(again.AgentVersion == (message.AgentVersion ?? ""), "The agent version changed in a serialization round trip.");
-        Invariant.Holds(again.RecordSequence == (message.RecordSequence ?? 0), "The record's sequence number changed in a serialization round trip.");
+        var roundTripped = IdentifyMessage.Decode(message.Encode(Keys), Keys.PeerId);
+        Invariant.Assert(roundTripped.ListenAddresses.SequenceEqual(message.ListenAddresses), "The addresses changed in a serialization round trip.");
+        Invariant.Assert(roundTripped.Protocols.SequenceEqual(message.Protocols), "The protocols changed in a serialization round trip.");
+        Invariant.Assert(Equals(roundTripped.ObservedAddress, message.ObservedAddress), "The observed address changed in a serialization round trip.");
+        Invariant.Assert(roundTripped.AgentVersion == (message.AgentVersion ?? ""), "The agent version changed in a serialization round trip.");
+        Invariant.Assert(roundTripped.RecordSequence == (message.RecordSequence ?? 0), "The record's sequence number changed in a serialization round trip.");
     }
 
     /// <summary>Builds a signed envelope (libp2p/specs RFC 0002) by hand, so that the code under test does not produce its own input.</summary>
-    private static byte[] Envelope(ReadOnlySpan<byte> payload)
+    private static byte[] CreateEnvelope(ReadOnlySpan<byte> payload)
     {
         var signed = new ArrayBufferWriter<byte>();
-        Put(signed, [], "libp2p-peer-record"u8);
-        Put(signed, [], [0x03, 0x01]);
-        Put(signed, [], payload);
+        WriteField(signed, [], "libp2p-peer-record"u8);
+        WriteField(signed, [], [0x03, 0x01]);
+        WriteField(signed, [], payload);
         var envelope = new ArrayBufferWriter<byte>();
-        Put(envelope, [0x0a], Keys.PublicKey.ToProtobuf());
-        Put(envelope, [0x12], [0x03, 0x01]);
-        Put(envelope, [0x1a], payload);
-        Put(envelope, [0x2a], Keys.Sign(signed.WrittenSpan));
+        WriteField(envelope, [0x0a], Keys.PublicKey.ToProtobuf());
+        WriteField(envelope, [0x12], [0x03, 0x01]);
+        WriteField(envelope, [0x1a], payload);
+        WriteField(envelope, [0x2a], Keys.Sign(signed.WrittenSpan));
         return envelope.WrittenSpan.ToArray();
     }
 
-    private static void Put(ArrayBufferWriter<byte> to, ReadOnlySpan<byte> tag, ReadOnlySpan<byte> part)
+    private static void WriteField(ArrayBufferWriter<byte> to, ReadOnlySpan<byte> tag, ReadOnlySpan<byte> part)
     {
         to.Write(tag);
         Varint.Write(to, (ulong)part.Length);
@@ -101,7 +101,7 @@ internal static class IdentifyTarget
             Addresses = { new SignedRecord.Types.AddressInfo { Multiaddr = ByteString.CopyFrom(address.Bytes.Span) } },
         }.ToByteArray();
         yield return [0, .. message];
-        yield return [1, .. Envelope(record)];
+        yield return [1, .. CreateEnvelope(record)];
         yield return [2, .. record];
     }
 }

@@ -11,7 +11,7 @@ internal ref struct InputReader(ReadOnlySpan<byte> input)
 
     public readonly ReadOnlySpan<byte> Rest => _rest;
 
-    public byte Byte()
+    public byte ReadByte()
     {
         if (_rest.IsEmpty)
         {
@@ -23,18 +23,18 @@ internal ref struct InputReader(ReadOnlySpan<byte> input)
         return first;
     }
 
-    public ushort UInt16() => (ushort)((Byte() << 8) | Byte());
+    public ushort ReadUInt16() => (ushort)((ReadByte() << 8) | ReadByte());
 
-    public uint UInt32()
+    public uint ReadUInt32()
     {
         Span<byte> bytes = stackalloc byte[sizeof(uint)];
         bytes.Clear();
-        Bytes(sizeof(uint)).CopyTo(bytes);
+        ReadBytes(sizeof(uint)).CopyTo(bytes);
         return BinaryPrimitives.ReadUInt32BigEndian(bytes);
     }
 
     /// <summary>Reads up to <paramref name="count"/> bytes.</summary>
-    public ReadOnlySpan<byte> Bytes(int count)
+    public ReadOnlySpan<byte> ReadBytes(int count)
     {
         var taken = _rest[..Math.Min(count, _rest.Length)];
         _rest = _rest[taken.Length..];

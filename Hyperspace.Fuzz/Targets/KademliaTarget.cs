@@ -15,9 +15,9 @@ namespace Hyperspace.Fuzz;
 /// </summary>
 internal static class KademliaTarget
 {
-    private static readonly PeerId Self = Peer(5);
-    private static readonly PeerId Sender = Peer(6);
-    private static readonly PeerId[] Known = [Peer(7), Peer(8), Peer(9)];
+    private static readonly PeerId Self = CreatePeerId(5);
+    private static readonly PeerId Sender = CreatePeerId(6);
+    private static readonly PeerId[] Known = [CreatePeerId(7), CreatePeerId(8), CreatePeerId(9)];
     private static readonly Multiaddr Address = Multiaddr.Parse("/ip4/10.0.0.1/tcp/4001");
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
@@ -32,7 +32,7 @@ internal static class KademliaTarget
         new("kademlia", Run, Seeds)
         {
             // // Readers of the protocol treat a malformed message as the end of the stream, because it is an IOException.
-            Expects = e => e is InvalidProtocolBufferException or MessageFramingException or EndOfStreamException,
+            IsExpectedException = e => e is InvalidProtocolBufferException or MessageFramingException or EndOfStreamException,
 
             // // Each input allocates a server, and every two bytes of a reply's peer list can allocate an object.
             AllocationConstant = 512 * 1024,
@@ -57,40 +57,40 @@ internal static class KademliaTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        if ((reader.Byte() & 1) == 1)
+        if ((reader.ReadByte() & 1) == 1)
         {
             var reply = Message.Parser.ParseFrom(reader.Rest);
             Check(KademliaMessages.FromWire(reply.CloserPeers, Options.K, Options.MaxAddressesPerPeer));
             Check(KademliaMessages.FromWire(reply.ProviderPeers, Options.K, Options.MaxAddressesPerPeer));
-            Invariant.Holds(Message.Parser.ParseFrom(reply.ToByteArray()).Equals(reply), "A message changed in a serialization round trip.");
+            Invariant.Assert(Message.Parser.ParseFrom(reply.ToByteArray()).Equals(reply), "A message changed in a serialization round trip.");
             return;
         }
 
         var server = new KademliaServer(Self, Options, _ => [Address]);
         var stream = new ByteStream(reader.Rest.ToArray(), int.MaxValue);
-        while (stream.ReadMessageAsync(Options.MaxMessageBytes).Now() is { } bytes)
+        while (stream.ReadMessageAsync(Options.MaxMessageBytes).GetCompletedResult() is { } bytes)
         {
             var (reply, _) = server.Handle(Message.Parser.ParseFrom(bytes), Sender, Now);
             if (reply is not null)
             {
-                Invariant.Holds(reply.CalculateSize() <= Options.MaxMessageBytes, "A reply exceeds the maximum message size.");
-                Invariant.Holds(reply.CloserPeers.Count <= Options.K + 1, "A reply contains too many peers.");
-                Invariant.Holds(Message.Parser.ParseFrom(reply.ToByteArray()).Equals(reply), "A reply changed in a serialization round trip.");
+                Invariant.Assert(reply.CalculateSize() <= Options.MaxMessageBytes, "A reply exceeds the maximum message size.");
+                Invariant.Assert(reply.CloserPeers.Count <= Options.K + 1, "A reply contains too many peers.");
+                Invariant.Assert(Message.Parser.ParseFrom(reply.ToByteArray()).Equals(reply), "A reply changed in a serialization round trip.");
             }
         }
     }
 
     private static void Check(IReadOnlyList<PeerAddresses> peers)
     {
-        Invariant.Holds(
+        Invariant.Assert(
             peers.Count <= Options.K && peers.All(p => p.Addresses.Count <= Options.MaxAddressesPerPeer),
             "The number of decoded peers or addresses exceeds the limit."
         );
-        Invariant.Holds(peers.Select(p => p.Peer).Distinct().Count() == peers.Count, "The decoded peers contain a duplicate.");
-        Invariant.Holds(peers.All(p => p.Addresses.All(a => a.PeerId is null)), "A decoded address still contains a peer ID.");
+        Invariant.Assert(peers.Select(p => p.Peer).Distinct().Count() == peers.Count, "The decoded peers contain a duplicate.");
+        Invariant.Assert(peers.All(p => p.Addresses.All(a => a.PeerId is null)), "A decoded address still contains a peer ID.");
     }
 
-    private static PeerId Peer(byte seed) => KeyPair.FromSeed(Enumerable.Repeat(seed, 32).ToArray()).PeerId;
+    private static PeerId CreatePeerId(byte seed) => KeyPair.FromSeed(Enumerable.Repeat(seed, 32).ToArray()).PeerId;
 
     private static IEnumerable<byte[]> Seeds()
     {

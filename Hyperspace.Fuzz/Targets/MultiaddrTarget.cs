@@ -25,7 +25,7 @@ internal static class MultiaddrTarget
     public static FuzzTarget Create() =>
         new("multiaddr", Run, Seeds)
         {
-            Expects = e => e is FormatException,
+            IsExpectedException = e => e is FormatException,
             MaxLength = 2048,
             Dictionary =
             [
@@ -68,16 +68,16 @@ internal static class MultiaddrTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var address = !input.IsEmpty && input[0] == '/' ? Multiaddr.Parse(Encoding.UTF8.GetString(input)) : Multiaddr.FromBytes(input);
-        Invariant.Holds(address.Bytes.Length is > 0 and <= Multiaddr.MaxLength, "An empty or oversized address was accepted.");
-        Invariant.Holds(input[0] == '/' || address.Bytes.Span.SequenceEqual(input), "The binary form does not match the input bytes.");
-        Invariant.Holds(Multiaddr.FromBytes(address.Bytes.Span).ToString() == address.ToString(), "The binary form parses to an address with different text.");
-        Invariant.Holds(Multiaddr.Parse(address.ToString()).Equals(address), "The text form parses to a different address.");
+        Invariant.Assert(address.Bytes.Length is > 0 and <= Multiaddr.MaxLength, "An empty or oversized address was accepted.");
+        Invariant.Assert(input[0] == '/' || address.Bytes.Span.SequenceEqual(input), "The binary form does not match the input bytes.");
+        Invariant.Assert(Multiaddr.FromBytes(address.Bytes.Span).ToString() == address.ToString(), "The binary form parses to an address with different text.");
+        Invariant.Assert(Multiaddr.Parse(address.ToString()).Equals(address), "The text form parses to a different address.");
         if (address.PeerId is { } peer)
         {
-            Invariant.Holds(address.WithPeer(peer).Equals(address), "Setting an address's existing peer ID changed the address.");
+            Invariant.Assert(address.WithPeer(peer).Equals(address), "Setting an address's existing peer ID changed the address.");
         }
 
-        Invariant.Holds(address.WithoutPeer().Components.Count > 0, "Removing the peer ID left an empty address.");
+        Invariant.Assert(address.WithoutPeer().Components.Count > 0, "Removing the peer ID left an empty address.");
     }
 
     private static IEnumerable<byte[]> Seeds() => Valid.SelectMany(text => new[] { Encoding.ASCII.GetBytes(text), Multiaddr.Parse(text).Bytes.ToArray() });

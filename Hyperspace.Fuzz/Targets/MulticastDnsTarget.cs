@@ -19,7 +19,7 @@ internal static class MulticastDnsTarget
     public static FuzzTarget Create() =>
         new("multicast-dns", Run, Seeds)
         {
-            Expects = e => e is DnsException,
+            IsExpectedException = e => e is DnsException,
 
             // // A two-byte compression pointer can expand to a 255-byte name, so the decoded text can be larger than the message.
             MaxLength = 9100,
@@ -41,19 +41,19 @@ internal static class MulticastDnsTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var message = DnsReader.Read(input);
-        Invariant.Holds(
+        Invariant.Assert(
             message.Questions.Count + message.Answers.Count + message.Additionals.Count <= DnsReader.MaxEntries,
             "The number of decoded entries exceeds the limit."
         );
         var responder = new MdnsResponder(Local, Service, "instance");
         var found = responder.Receive(input, Source);
-        Invariant.Holds(
+        Invariant.Assert(
             found.All(f => f.Peer != Local && f.Addresses.Count is > 0 and <= 16 && f.Addresses.All(a => a.PeerId is null)),
             "A discovered peer is the local peer or has an invalid address list."
         );
-        if (responder.AnswerDue is { } due && responder.Answer(Addresses, due) is { } answer)
+        if (responder.AnswerDue is { } due && responder.Answer(Addresses, due) is { } response)
         {
-            Invariant.Holds(DnsReader.Read(answer).IsResponse, "The reply to a query is not marked as a response.");
+            Invariant.Assert(DnsReader.Read(response).IsResponse, "The reply to a query is not marked as a response.");
         }
     }
 

@@ -9,77 +9,77 @@ namespace Hyperspace.Fuzz;
 /// <summary>Fuzzes multistream-select. The first byte selects the token parser, the dialer or the listener. The second byte sets the chunk size.</summary>
 internal static class MultistreamTarget
 {
-    private const string Spoken = "/noise";
-    private static readonly string[] Proposals = ["/yamux/1.0.0", Spoken, "/ipfs/ping/1.0.0"];
+    private const string SupportedProtocol = "/noise";
+    private static readonly string[] Proposals = ["/yamux/1.0.0", SupportedProtocol, "/ipfs/ping/1.0.0"];
 
     public static FuzzTarget Create() =>
         new("multistream", Run, Seeds)
         {
-            Expects = e => e is MultistreamException,
+            IsExpectedException = e => e is MultistreamException,
 
             // // A listener may receive 64 proposals of 3 bytes each and responds to each one. Two bytes of input can grow a token to 1 KiB.
             MaxLength = 8192,
             AllocationPerByte = 1024,
-            Dictionary = [.. new[] { "/multistream/1.0.0", "na", "ls", Spoken, Proposals[0], Proposals[2] }.Select(Token), [0x80, 0x08], [0x81, 0x08]],
+            Dictionary = [.. new[] { "/multistream/1.0.0", "na", "ls", SupportedProtocol, Proposals[0], Proposals[2] }.Select(EncodeToken), [0x80, 0x08], [0x81, 0x08]],
         };
 
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        var mode = reader.Byte() % 3;
-        var piece = reader.Byte() + 1;
+        var mode = reader.ReadByte() % 3;
+        var chunkSize = reader.ReadByte() + 1;
         switch (mode)
         {
             case 0:
-                RunTokens(reader.Rest, piece);
+                RunTokens(reader.Rest, chunkSize);
                 break;
             case 1:
-                Negotiate(new MultistreamDialer(Proposals), reader.Rest, piece, Proposals.Contains);
+                Negotiate(new MultistreamDialer(Proposals), reader.Rest, chunkSize, Proposals.Contains);
                 break;
             default:
-                Negotiate(new MultistreamListener(p => p == Spoken), reader.Rest, piece, p => p == Spoken);
+                Negotiate(new MultistreamListener(p => p == SupportedProtocol), reader.Rest, chunkSize, p => p == SupportedProtocol);
                 break;
         }
     }
 
-    private static void RunTokens(ReadOnlySpan<byte> bytes, int piece)
+    private static void RunTokens(ReadOnlySpan<byte> bytes, int chunkSize)
     {
         var token = new MultistreamToken();
         var written = new ArrayBufferWriter<byte>(bytes.Length + 1);
         var consumed = 0;
         while (consumed < bytes.Length)
         {
-            var count = Math.Min(Math.Min(piece, token.Wanted), bytes.Length - consumed);
+            var count = Math.Min(Math.Min(chunkSize, token.Wanted), bytes.Length - consumed);
             var text = token.Push(bytes.Slice(consumed, count));
             consumed += count;
             if (text is not null)
             {
                 MultistreamToken.Write(written, text);
-                Invariant.Holds(written.WrittenSpan.SequenceEqual(bytes[..consumed]), "The decoded tokens do not match the input bytes.");
+                Invariant.Assert(written.WrittenSpan.SequenceEqual(bytes[..consumed]), "The decoded tokens do not match the input bytes.");
             }
         }
     }
 
-    private static void Negotiate(MultistreamNegotiation negotiation, ReadOnlySpan<byte> bytes, int piece, Func<string, bool> acceptable)
+    private static void Negotiate(MultistreamNegotiation negotiation, ReadOnlySpan<byte> bytes, int chunkSize, Func<string, bool> acceptable)
     {
         long sent = negotiation.Start().Length;
         for (var at = 0; at < bytes.Length; )
         {
-            Invariant.Holds(negotiation.Wanted is > 0 and <= SwitchLimits.MultistreamBytes, "The negotiation requested zero bytes or more than the maximum token size.");
-            var count = Math.Min(Math.Min(piece, negotiation.Wanted), bytes.Length - at);
+            Invariant.Assert(negotiation.Wanted is > 0 and <= SwitchLimits.MultistreamBytes, "The negotiation requested zero bytes or more than the maximum token size.");
+            var count = Math.Min(Math.Min(chunkSize, negotiation.Wanted), bytes.Length - at);
             var step = negotiation.Receive(bytes.Slice(at, count));
             at += count;
             sent += step.Send.Length;
-            Invariant.Holds(sent <= 2048, "The negotiation sent more than 2,048 bytes.");
+            Invariant.Assert(sent <= 2048, "The negotiation sent more than 2,048 bytes.");
             if (step.Selected is { } protocol)
             {
-                Invariant.Holds(acceptable(protocol), "The negotiation selected an unsupported protocol.");
+                Invariant.Assert(acceptable(protocol), "The negotiation selected an unsupported protocol.");
                 return;
             }
         }
     }
 
-    private static byte[] Token(string text)
+    private static byte[] EncodeToken(string text)
     {
         var writer = new ArrayBufferWriter<byte>();
         MultistreamToken.Write(writer, text);
@@ -88,12 +88,12 @@ internal static class MultistreamTarget
 
     private static IEnumerable<byte[]> Seeds()
     {
-        var header = Token("/multistream/1.0.0");
-        yield return [0, 200, .. header, .. Token("na"), .. Token(new string('x', 300)), .. Token("é")];
-        yield return [1, 200, .. header, .. Token(Proposals[0])];
-        yield return [1, 0, .. header, .. Token("na"), .. Token("na"), .. Token(Proposals[2])];
-        yield return [2, 200, .. header, .. Token("ls"), .. Token("/other"), .. Token(Spoken)];
-        yield return [2, 200, .. header, .. Enumerable.Repeat(Token("x"), 70).SelectMany(t => t)];
+        var header = EncodeToken("/multistream/1.0.0");
+        yield return [0, 200, .. header, .. EncodeToken("na"), .. EncodeToken(new string('x', 300)), .. EncodeToken("é")];
+        yield return [1, 200, .. header, .. EncodeToken(Proposals[0])];
+        yield return [1, 0, .. header, .. EncodeToken("na"), .. EncodeToken("na"), .. EncodeToken(Proposals[2])];
+        yield return [2, 200, .. header, .. EncodeToken("ls"), .. EncodeToken("/other"), .. EncodeToken(SupportedProtocol)];
+        yield return [2, 200, .. header, .. Enumerable.Repeat(EncodeToken("x"), 70).SelectMany(t => t)];
         yield return [0, 200, 0x04, .. Encoding.ASCII.GetBytes("abc\n")];
     }
 }

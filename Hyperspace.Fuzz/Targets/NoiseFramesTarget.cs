@@ -18,7 +18,7 @@ internal static class NoiseFramesTarget
     public static FuzzTarget Create() =>
         new("noise-frames", Run, Seeds)
         {
-            Expects = e => e is NoiseException,
+            IsExpectedException = e => e is NoiseException,
 
             // // Three bytes of input can produce a 64 KiB frame of zeros. The frame buffer is rented and grows to 256 KiB.
             AllocationConstant = 1 << 20,
@@ -37,11 +37,11 @@ internal static class NoiseFramesTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        var mode = reader.Byte();
-        var piece = (reader.Byte() + 1) * 64;
+        var mode = reader.ReadByte();
+        var chunkSize = (reader.ReadByte() + 1) * 64;
         var sent = new MemoryStream();
-        var bytes = (mode & 1) == 0 ? reader.Rest.ToArray() : Sealed(ref reader, sent);
-        var clear = new ClearChannel(new ByteStream(bytes, piece));
+        var bytes = (mode & 1) == 0 ? reader.Rest.ToArray() : EncryptFrames(ref reader, sent);
+        var clear = new ClearChannel(new ByteStream(bytes, chunkSize));
         using var channel = new SecureChannel(clear, new NoiseSession(Remote, new CipherState(Key), new CipherState(Key), null));
         var received = 0;
         var buffer = new byte[700];
@@ -53,7 +53,7 @@ internal static class NoiseFramesTarget
             {
                 if (!channel.TryReadFrame(out plaintext))
                 {
-                    if (!channel.FillAsync(default).Now())
+                    if (!channel.FillAsync(default).GetCompletedResult())
                     {
                         break;
                     }
@@ -63,7 +63,7 @@ internal static class NoiseFramesTarget
             }
             else
             {
-                var count = channel.ReadAsync(buffer, default).Now();
+                var count = channel.ReadAsync(buffer, default).GetCompletedResult();
                 if (count == 0)
                 {
                     break;
@@ -72,35 +72,35 @@ internal static class NoiseFramesTarget
                 plaintext = buffer.AsSpan(0, count);
             }
 
-            Invariant.Holds(received + plaintext.Length <= sent.Length, "More plaintext was decrypted than was encrypted.");
-            Invariant.Holds(plaintext.SequenceEqual(expected.AsSpan(received, plaintext.Length)), "The decrypted plaintext differs from the original.");
+            Invariant.Assert(received + plaintext.Length <= sent.Length, "More plaintext was decrypted than was encrypted.");
+            Invariant.Assert(plaintext.SequenceEqual(expected.AsSpan(received, plaintext.Length)), "The decrypted plaintext differs from the original.");
             received += plaintext.Length;
         }
 
-        Invariant.Holds((mode & 1) == 0 || received == sent.Length, "Plaintext was lost.");
+        Invariant.Assert((mode & 1) == 0 || received == sent.Length, "Plaintext was lost.");
     }
 
     /// <summary>
     /// Builds encrypted frames from the input, which specifies each frame's length, content and tampering. Only the frames before the first tampered frame
     /// count as sent.
     /// </summary>
-    private static byte[] Sealed(ref InputReader reader, MemoryStream sent)
+    private static byte[] EncryptFrames(ref InputReader reader, MemoryStream sent)
     {
         using var cipher = new CipherState(Key);
         using var wire = new MemoryStream();
         var genuine = true;
         while (!reader.IsEmpty && wire.Length < 1 << 20)
         {
-            var tamper = reader.Byte();
-            var length = Math.Min((int)reader.UInt16(), NoiseFrameWriter.MaxPlaintext);
+            var tamper = reader.ReadByte();
+            var length = Math.Min((int)reader.ReadUInt16(), NoiseFrameWriter.MaxPlaintext);
             var plaintext = new byte[length];
-            reader.Bytes(Math.Min(length, 16)).CopyTo(plaintext);
+            reader.ReadBytes(Math.Min(length, 16)).CopyTo(plaintext);
             var frame = new byte[2 + length + CipherState.TagLength];
             BinaryPrimitives.WriteUInt16BigEndian(frame, (ushort)(length + CipherState.TagLength));
             cipher.Encrypt([], plaintext, frame.AsSpan(2));
             if (tamper > 200)
             {
-                frame[reader.UInt16() % frame.Length] ^= (byte)(1 + (reader.Byte() % 255));
+                frame[reader.ReadUInt16() % frame.Length] ^= (byte)(1 + (reader.ReadByte() % 255));
                 genuine = false;
             }
 

@@ -14,14 +14,14 @@ namespace Hyperspace.Fuzz;
 /// </summary>
 internal static class NoiseHandshakeTarget
 {
-    private static readonly KeyPair Ours = KeyPair.FromSeed(Enumerable.Repeat((byte)1, 32).ToArray());
-    private static readonly KeyPair Theirs = KeyPair.FromSeed(Enumerable.Repeat((byte)2, 32).ToArray());
+    private static readonly KeyPair LocalKeys = KeyPair.FromSeed(Enumerable.Repeat((byte)1, 32).ToArray());
+    private static readonly KeyPair RemoteKeys = KeyPair.FromSeed(Enumerable.Repeat((byte)2, 32).ToArray());
     private static readonly string[] Muxers = ["/yamux/1.0.0", "/mplex/6.7.0"];
 
     public static FuzzTarget Create() =>
         new("noise-handshake", Run, Seeds)
         {
-            Expects = e => e is NoiseException,
+            IsExpectedException = e => e is NoiseException,
             MaxLength = 2048,
             Dictionary =
             [
@@ -37,20 +37,20 @@ internal static class NoiseHandshakeTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        var mode = reader.Byte() % 7;
-        var weAreInitiator = mode is 1 or 2 or 4;
-        using var handshake = new NoiseHandshake(weAreInitiator, Ours, Muxers, Theirs.PeerId);
+        var mode = reader.ReadByte() % 7;
+        var isInitiator = mode is 1 or 2 or 4;
+        using var handshake = new NoiseHandshake(isInitiator, LocalKeys, Muxers, RemoteKeys.PeerId);
         if (mode == 0)
         {
             handshake.Receive(reader.Rest);
-            Invariant.Holds(handshake.NextMessage() is { Length: > 0 }, "The responder accepted the first message but produced no reply.");
+            Invariant.Assert(handshake.NextMessage() is { Length: > 0 }, "The responder accepted the first message but produced no reply.");
             return;
         }
 
         using var staticKey = NoiseXx.NewKey();
-        using var partner = new NoiseXx(!weAreInitiator, staticKey, NoiseXx.NewKey(), []);
-        var identity = Identity(staticKey);
-        if (weAreInitiator)
+        using var partner = new NoiseXx(!isInitiator, staticKey, NoiseXx.NewKey(), []);
+        var identity = CreateIdentityPayload(staticKey);
+        if (isInitiator)
         {
             partner.Read(handshake.NextMessage()!);
             handshake.Receive(
@@ -76,21 +76,21 @@ internal static class NoiseHandshakeTarget
             );
         }
 
-        Invariant.Holds(handshake.IsComplete && partner.IsComplete, "The handshake accepted every message but did not complete.");
+        Invariant.Assert(handshake.IsComplete && partner.IsComplete, "The handshake accepted every message but did not complete.");
         var session = handshake.Finish();
         using (session.Send)
         using (session.Receive)
         {
-            Invariant.Holds(session.RemotePeer == Theirs.PeerId, "The handshake completed with a different peer than the signer.");
-            Invariant.Holds(session.Muxer is null || Muxers.Contains(session.Muxer), "The selected muxer was not offered.");
+            Invariant.Assert(session.RemotePeer == RemoteKeys.PeerId, "The handshake completed with a different peer than the signer.");
+            Invariant.Assert(session.Muxer is null || Muxers.Contains(session.Muxer), "The selected muxer was not offered.");
         }
     }
 
-    private static byte[] Identity(Key staticKey) =>
+    private static byte[] CreateIdentityPayload(Key staticKey) =>
         new NoiseHandshakePayload
         {
-            IdentityKey = ByteString.CopyFrom(Theirs.PublicKey.ToProtobuf()),
-            IdentitySig = ByteString.CopyFrom(Theirs.Sign([.. "noise-libp2p-static-key:"u8, .. staticKey.PublicKey.Export(KeyBlobFormat.RawPublicKey)])),
+            IdentityKey = ByteString.CopyFrom(RemoteKeys.PublicKey.ToProtobuf()),
+            IdentitySig = ByteString.CopyFrom(RemoteKeys.Sign([.. "noise-libp2p-static-key:"u8, .. staticKey.PublicKey.Export(KeyBlobFormat.RawPublicKey)])),
         }.ToByteArray();
 
     private static IEnumerable<byte[]> Seeds()
@@ -98,8 +98,8 @@ internal static class NoiseHandshakeTarget
         var extensions = new NoiseHandshakePayload { Extensions = new NoiseExtensions { StreamMuxers = { "/mplex/6.7.0", "/yamux/1.0.0" } } }.ToByteArray();
         var forged = new NoiseHandshakePayload
         {
-            IdentityKey = ByteString.CopyFrom(Theirs.PublicKey.ToProtobuf()),
-            IdentitySig = ByteString.CopyFrom(Theirs.Sign([])),
+            IdentityKey = ByteString.CopyFrom(RemoteKeys.PublicKey.ToProtobuf()),
+            IdentitySig = ByteString.CopyFrom(RemoteKeys.Sign([])),
         }.ToByteArray();
         yield return [0, .. Enumerable.Repeat((byte)9, 32)];
         yield return [1, .. Enumerable.Repeat((byte)9, 200)];

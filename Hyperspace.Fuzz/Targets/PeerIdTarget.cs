@@ -15,7 +15,7 @@ internal static class PeerIdTarget
     public static FuzzTarget Create() =>
         new("peer-id", Run, Seeds)
         {
-            Expects = e => e is FormatException,
+            IsExpectedException = e => e is FormatException,
             MaxLength = 512,
             Dictionary =
             [
@@ -30,29 +30,29 @@ internal static class PeerIdTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        switch (reader.Byte() % 4)
+        switch (reader.ReadByte() % 4)
         {
             case 0:
                 var id = PeerId.FromBytes(reader.Rest);
-                Invariant.Holds(id.Bytes.Span.SequenceEqual(reader.Rest), "The peer ID's bytes do not match the input.");
+                Invariant.Assert(id.Bytes.Span.SequenceEqual(reader.Rest), "The peer ID's bytes do not match the input.");
                 Check(id);
                 break;
             case 1:
                 var text = Encoding.UTF8.GetString(reader.Rest);
                 var tried = PeerId.TryParse(text, out var same);
                 var parsed = PeerId.Parse(text);
-                Invariant.Holds(tried && same == parsed, "TryParse and Parse disagree.");
+                Invariant.Assert(tried && same == parsed, "TryParse and Parse disagree.");
                 Check(parsed);
                 break;
             case 2:
                 var key = PublicKey.FromProtobuf(reader.Rest);
-                Invariant.Holds(key.ToProtobuf().AsSpan().SequenceEqual(reader.Rest), "The key's bytes do not match the input.");
+                Invariant.Assert(key.ToProtobuf().AsSpan().SequenceEqual(reader.Rest), "The key's bytes do not match the input.");
                 Check(key.PeerId);
                 break;
             default:
-                var raw = PublicKey.FromRaw(reader.Bytes(32));
+                var raw = PublicKey.FromRaw(reader.ReadBytes(32));
                 var verified = raw.Verify([], reader.Rest);
-                Invariant.Holds(!verified || reader.Rest.Length == 64, "A signature that is not 64 bytes long was accepted.");
+                Invariant.Assert(!verified || reader.Rest.Length == 64, "A signature that is not 64 bytes long was accepted.");
                 Check(raw.PeerId);
                 break;
         }
@@ -60,8 +60,8 @@ internal static class PeerIdTarget
 
     private static void Check(PeerId id)
     {
-        Invariant.Holds(PeerId.Parse(id.ToString()) == id, "The text form parses to a different peer ID.");
-        Invariant.Holds(PeerId.FromPublicKey(id.PublicKey) == id, "The public key in the peer ID produces a different peer ID.");
+        Invariant.Assert(PeerId.Parse(id.ToString()) == id, "The text form parses to a different peer ID.");
+        Invariant.Assert(PeerId.FromPublicKey(id.PublicKey) == id, "The public key in the peer ID produces a different peer ID.");
     }
 
     private static IEnumerable<byte[]> Seeds()

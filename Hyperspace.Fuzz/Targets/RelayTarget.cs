@@ -21,7 +21,7 @@ internal static class RelayTarget
     public static FuzzTarget Create() =>
         new("relay", Run, Seeds)
         {
-            Expects = e => e is RelayProtocolException or RelayRefusedException or FormatException,
+            IsExpectedException = e => e is RelayProtocolException or RelayRefusedException or FormatException,
 
             // // One byte can be a complete empty message, which allocates a reader, its task and the objects for the checks.
             AllocationPerByte = 4096,
@@ -43,7 +43,7 @@ internal static class RelayTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        var mode = reader.Byte() % 5;
+        var mode = reader.ReadByte() % 5;
         var bytes = reader.Rest.ToArray();
         switch (mode)
         {
@@ -54,26 +54,26 @@ internal static class RelayTarget
                 ReadAll(new ByteStream(bytes, 100), StopMessage.Parser, m => (m.Peer, m.Limit));
                 break;
             case 2:
-                Judge(new ByteStream(bytes, int.MaxValue));
+                CheckReservation(new ByteStream(bytes, int.MaxValue));
                 break;
             case 3:
-                var seconds = reader.UInt32();
+                var seconds = reader.ReadUInt32();
                 var voucher = new ReservationVoucher(RelayKeys.PeerId, Local, DateTimeOffset.FromUnixTimeSeconds(seconds)).Seal(RelayKeys);
-                var answer = new HopMessage
+                var response = new HopMessage
                 {
                     Type = HopMessage.Types.Type.Status,
                     Status = (uint)RelayStatus.Ok,
-                    Reservation = new Reservation { Expire = reader.UInt32() + (ulong)Now.ToUnixTimeSeconds(), Voucher = ByteString.CopyFrom(voucher) },
+                    Reservation = new Reservation { Expire = reader.ReadUInt32() + (ulong)Now.ToUnixTimeSeconds(), Voucher = ByteString.CopyFrom(voucher) },
                 };
-                byte[] merged = [.. answer.ToByteArray(), .. reader.Rest];
-                Judge(new ByteStream([.. LengthOf(merged.Length), .. merged], int.MaxValue));
+                byte[] merged = [.. response.ToByteArray(), .. reader.Rest];
+                CheckReservation(new ByteStream([.. EncodeLength(merged.Length), .. merged], int.MaxValue));
                 break;
             default:
                 var address = Multiaddr.FromBytes(bytes);
                 if (CircuitAddress.TryRead(address, out var circuit))
                 {
-                    Invariant.Holds(address.Components.Any(c => c.Protocol == "p2p-circuit"), "An address without a relay was parsed as a circuit address.");
-                    Invariant.Holds(circuit.RelayAddress is null || circuit.RelayAddress.PeerId == circuit.Relay, "The relay address contains a different peer ID.");
+                    Invariant.Assert(address.Components.Any(c => c.Protocol == "p2p-circuit"), "An address without a relay was parsed as a circuit address.");
+                    Invariant.Assert(circuit.RelayAddress is null || circuit.RelayAddress.PeerId == circuit.Relay, "The relay address contains a different peer ID.");
                 }
 
                 break;
@@ -83,33 +83,33 @@ internal static class RelayTarget
     private static void ReadAll<T>(ByteStream stream, MessageParser<T> parser, Func<T, (Peer? Peer, Limit? Limit)> parts)
         where T : IMessage<T>
     {
-        while (stream.Left > 0)
+        while (stream.Remaining > 0)
         {
-            var message = RelayMessages.ReadAsync(stream, parser, default).Now();
+            var message = RelayMessages.ReadAsync(stream, parser, default).GetCompletedResult();
             var (peer, limit) = parts(message);
             _ = RelayMessages.PeerOf(peer);
-            Invariant.Holds(RelayMessages.AddressesOf(peer?.Addrs ?? []).Count <= RelayServiceLimits.MaxAddresses, "The number of decoded addresses exceeds the limit.");
+            Invariant.Assert(RelayMessages.AddressesOf(peer?.Addrs ?? []).Count <= RelayServiceLimits.MaxAddresses, "The number of decoded addresses exceeds the limit.");
             var read = RelayLimit.FromWire(limit);
-            Invariant.Holds(read.Duration >= TimeSpan.Zero, "A circuit's duration limit is negative.");
-            Invariant.Holds(!read.IsLimited || RelayLimit.FromWire(read.ToWire()) == read, "A limit changed in a serialization round trip.");
-            Invariant.Holds(parser.ParseFrom(message.ToByteArray()).Equals(message), "A message changed in a serialization round trip.");
+            Invariant.Assert(read.Duration >= TimeSpan.Zero, "A circuit's duration limit is negative.");
+            Invariant.Assert(!read.IsLimited || RelayLimit.FromWire(read.ToWire()) == read, "A limit changed in a serialization round trip.");
+            Invariant.Assert(parser.ParseFrom(message.ToByteArray()).Equals(message), "A message changed in a serialization round trip.");
         }
     }
 
-    private static void Judge(ByteStream stream)
+    private static void CheckReservation(ByteStream stream)
     {
-        var reservation = RelayReservation.Read(RelayMessages.ReadAsync(stream, HopMessage.Parser, default).Now(), RelayKeys.PeerId, Local, Now);
-        Invariant.Holds(reservation.Expires > Now, "An expired reservation was accepted.");
-        Invariant.Holds(reservation.Addresses.All(a => a.PeerId == RelayKeys.PeerId), "A reservation contains the address of a peer other than the relay.");
-        Invariant.Holds(
+        var reservation = RelayReservation.Read(RelayMessages.ReadAsync(stream, HopMessage.Parser, default).GetCompletedResult(), RelayKeys.PeerId, Local, Now);
+        Invariant.Assert(reservation.Expires > Now, "An expired reservation was accepted.");
+        Invariant.Assert(reservation.Addresses.All(a => a.PeerId == RelayKeys.PeerId), "A reservation contains the address of a peer other than the relay.");
+        Invariant.Assert(
             reservation.Voucher is null || (reservation.Voucher.Relay == RelayKeys.PeerId && reservation.Voucher.Peer == Local),
             "A voucher for a different peer or relay was accepted."
         );
         var wait = RelayReservation.RefreshAfter(Now, reservation.Expires);
-        Invariant.Holds(wait >= TimeSpan.FromSeconds(1) && wait < TimeSpan.FromDays(1), "A relay set the reservation's refresh delay outside the allowed range.");
+        Invariant.Assert(wait >= TimeSpan.FromSeconds(1) && wait < TimeSpan.FromDays(1), "A relay set the reservation's refresh delay outside the allowed range.");
     }
 
-    private static byte[] LengthOf(int length)
+    private static byte[] EncodeLength(int length)
     {
         var bytes = new byte[Varint.SizeOf((ulong)length)];
         Varint.Write(bytes, (ulong)length);
@@ -120,7 +120,7 @@ internal static class RelayTarget
     {
         var address = ByteString.CopyFrom(Multiaddr.Parse("/ip4/10.0.0.1/tcp/4001").Bytes.Span);
         var peer = new Peer { Id = ByteString.CopyFrom(Local.Bytes.Span), Addrs = { address } };
-        var answer = new HopMessage
+        var response = new HopMessage
         {
             Type = HopMessage.Types.Type.Status,
             Status = (uint)RelayStatus.Ok,
@@ -145,11 +145,11 @@ internal static class RelayTarget
             {
                 Type = StopMessage.Types.Type.Connect,
                 Peer = peer,
-                Limit = answer.Limit,
+                Limit = response.Limit,
             }.ToLengthPrefixed(),
             .. RelayMessages.StopStatus(RelayStatus.Ok).ToLengthPrefixed(),
         ];
-        yield return [2, .. answer.ToLengthPrefixed()];
+        yield return [2, .. response.ToLengthPrefixed()];
         yield return [3, 0, 0, 0, 0, 0, 0, 14, 16];
         yield return [4, .. Multiaddr.Parse($"/ip4/10.0.0.1/tcp/4001/p2p/{RelayKeys.PeerId}/p2p-circuit/p2p/{Local}").Bytes.Span];
     }

@@ -17,7 +17,7 @@ internal static class RpcTarget
         new("rpc", Run, Seeds)
         {
             // // The caller treats a malformed response as a broken stream, because InvalidProtocolBufferException is an IOException.
-            Expects = e => e is RpcException or InvalidProtocolBufferException,
+            IsExpectedException = e => e is RpcException or InvalidProtocolBufferException,
             Dictionary =
             [
                 [0x08, 0x01],
@@ -34,13 +34,13 @@ internal static class RpcTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        if ((reader.Byte() & 1) == 0)
+        if ((reader.ReadByte() & 1) == 0)
         {
             var request = RpcFrames.ParseRequest(reader.Rest.ToArray(), Options);
-            Invariant.Holds(request.Method.Length > 0 && request.Method.Length <= Options.MaxMethodLength, "A method name is empty or too long.");
+            Invariant.Assert(request.Method.Length > 0 && request.Method.Length <= Options.MaxMethodLength, "A method name is empty or too long.");
             var deadline = RpcFrames.DeadlineOf(request, Options);
-            Invariant.Holds(deadline > TimeSpan.Zero && deadline <= Options.MaxDeadline, "A deadline is out of range.");
-            Invariant.Holds(Request.Parser.ParseFrom(request.ToByteArray()).Equals(request), "A request changed in a serialization round trip.");
+            Invariant.Assert(deadline > TimeSpan.Zero && deadline <= Options.MaxDeadline, "A deadline is out of range.");
+            Invariant.Assert(Request.Parser.ParseFrom(request.ToByteArray()).Equals(request), "A request changed in a serialization round trip.");
             return;
         }
 
@@ -48,10 +48,10 @@ internal static class RpcTarget
         if (response.FrameCase == Response.FrameOneofCase.Error)
         {
             var error = RpcFrames.ToException(response.Error);
-            Invariant.Holds(Enum.IsDefined(error.Status) && error.Message.Length <= 256, "An error has an unknown status, or its message is too long.");
+            Invariant.Assert(Enum.IsDefined(error.Status) && error.Message.Length <= 256, "An error has an unknown status, or its message is too long.");
         }
 
-        Invariant.Holds(Response.Parser.ParseFrom(response.ToByteArray()).Equals(response), "A response changed in a serialization round trip.");
+        Invariant.Assert(Response.Parser.ParseFrom(response.ToByteArray()).Equals(response), "A response changed in a serialization round trip.");
     }
 
     private static IEnumerable<byte[]> Seeds()

@@ -19,7 +19,7 @@ internal static class WebSocketTarget
     public static FuzzTarget Create() =>
         new("websocket", Run, Seeds)
         {
-            Expects = e => e is IOException,
+            IsExpectedException = e => e is IOException,
 
             // // The HTTP head is read into a buffer of its maximum size, and the platform's WebSocket has its own buffer.
             AllocationConstant = 256 * 1024,
@@ -55,37 +55,37 @@ internal static class WebSocketTarget
     private static void Run(ReadOnlySpan<byte> input)
     {
         var reader = new InputReader(input);
-        var mode = reader.Byte() % 3;
-        var piece = reader.Byte() + 1;
+        var mode = reader.ReadByte() % 3;
+        var chunkSize = reader.ReadByte() + 1;
         switch (mode)
         {
             case 0:
                 var (status, fields) = WebSocketUpgrade.Answer(reader.Rest);
-                Invariant.Holds(
+                Invariant.Assert(
                     status.Length > 4 && (fields.EndsWith("\r\n", StringComparison.Ordinal) && !fields.Contains("\r\n\r\n", StringComparison.Ordinal)),
                     "The HTTP response head is malformed."
                 );
-                Invariant.Holds(
+                Invariant.Assert(
                     !status.StartsWith("101", StringComparison.Ordinal) || reader.Rest.EndsWith("\r\n\r\n"u8),
                     "An incomplete request head was accepted for an upgrade."
                 );
                 break;
             case 1:
-                Invariant.Holds(
+                Invariant.Assert(
                     WebSocketUpgrade.Refusal(reader.Rest, Key) is not null || reader.Rest.IndexOf(Encoding.ASCII.GetBytes(WebSocketUpgrade.AcceptOf(Key))) >= 0,
                     "An upgrade was accepted without a valid Sec-WebSocket-Accept value."
                 );
                 break;
             default:
-                Connection(new ByteStream(reader.Rest.ToArray(), piece));
+                RunConnection(new ByteStream(reader.Rest.ToArray(), chunkSize));
                 break;
         }
     }
 
-    private static void Connection(ByteStream transport)
+    private static void RunConnection(ByteStream transport)
     {
-        var sent = transport.Left;
-        using var stream = WebSocketUpgrade.AcceptAsync(transport, default).Now();
+        var sent = transport.Remaining;
+        using var stream = WebSocketUpgrade.AcceptAsync(transport, default).GetCompletedResult();
         var buffer = new byte[512];
         for (var received = 0; ; )
         {
@@ -96,9 +96,9 @@ internal static class WebSocketTarget
                 return;
             }
 
-            var read = reading.Now();
+            var read = reading.GetCompletedResult();
             received += read;
-            Invariant.Holds(received < sent, "The stream returned more bytes than the input can contain.");
+            Invariant.Assert(received < sent, "The stream returned more bytes than the input can contain.");
             if (read == 0)
             {
                 return;

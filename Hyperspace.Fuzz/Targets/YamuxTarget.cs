@@ -25,7 +25,7 @@ internal static class YamuxTarget
     public static FuzzTarget Create() =>
         new("yamux", Run, Seeds)
         {
-            Expects = e => e is YamuxException,
+            IsExpectedException = e => e is YamuxException,
             MaxLength = 2048,
             AllocationPerByte = 512,
             Dictionary =
@@ -45,50 +45,50 @@ internal static class YamuxTarget
     {
         var reader = new InputReader(input);
         var host = new CheckingHost();
-        var session = new YamuxSession((reader.Byte() & 1) == 0, Options, host);
+        var session = new YamuxSession((reader.ReadByte() & 1) == 0, Options, host);
         var now = TimeSpan.FromSeconds(1);
         for (var step = 0; step < MaxSteps && !reader.IsEmpty; step++)
         {
-            var act = reader.Byte();
-            switch (act % 14)
+            var action = reader.ReadByte();
+            switch (action % 14)
             {
                 case 0:
                 case 1:
                 case 2:
                 case 3:
-                    Frame(session, ref reader, now);
+                    ReceiveFrame(session, ref reader, now);
                     break;
                 case 4:
-                    session.Receive(reader.Bytes(reader.Byte()), now);
+                    session.Receive(reader.ReadBytes(reader.ReadByte()), now);
                     break;
                 case 5 when !session.GoingAway && session.StreamCount < 64:
                     host.Add(session.Open(now));
                     break;
-                case 6 when host.Pick(reader.Byte()) is { WriteClosed: false } stream:
+                case 6 when host.Pick(reader.ReadByte()) is { WriteClosed: false } stream:
                     var window = stream.SendWindow;
-                    var written = session.Write(stream, Zeros.AsSpan(0, reader.UInt16()));
-                    Invariant.Holds((uint)written <= window && written <= Options.MaxFrame, "A write exceeded the remote window or the maximum frame size.");
+                    var written = session.Write(stream, Zeros.AsSpan(0, reader.ReadUInt16()));
+                    Invariant.Assert((uint)written <= window && written <= Options.MaxFrame, "A write exceeded the remote window or the maximum frame size.");
                     break;
-                case 7 when host.Pick(reader.Byte()) is { } stream:
-                    session.Consumed(stream, host.Take(stream, reader.UInt16() * 16u), now);
+                case 7 when host.Pick(reader.ReadByte()) is { } stream:
+                    session.Consumed(stream, host.Take(stream, reader.ReadUInt16() * 16u), now);
                     break;
-                case 8 when host.Pick(reader.Byte()) is { } stream:
+                case 8 when host.Pick(reader.ReadByte()) is { } stream:
                     session.CloseWrite(stream);
                     break;
-                case 9 when host.Pick(reader.Byte()) is { } stream:
+                case 9 when host.Pick(reader.ReadByte()) is { } stream:
                     session.Reset(stream);
                     break;
-                case 10 when host.Pick(reader.Byte()) is { } stream:
+                case 10 when host.Pick(reader.ReadByte()) is { } stream:
                     session.Discard(stream, now);
                     break;
                 case 11:
                     session.Ping(now);
                     break;
                 case 12:
-                    now += TimeSpan.FromMilliseconds(reader.UInt16());
+                    now += TimeSpan.FromMilliseconds(reader.ReadUInt16());
                     session.Tick(now);
                     break;
-                case 13 when act > 240:
+                case 13 when action > 240:
                     session.GoAway(YamuxGoAway.Normal);
                     break;
             }
@@ -100,21 +100,21 @@ internal static class YamuxTarget
     /// <summary>
     /// Delivers one remote frame whose header fields are read from the input and are usually small. The payload of a data frame consists of zeros.
     /// </summary>
-    private static void Frame(YamuxSession session, ref InputReader reader, TimeSpan now)
+    private static void ReceiveFrame(YamuxSession session, ref InputReader reader, TimeSpan now)
     {
         Span<byte> header = stackalloc byte[YamuxHeader.Size];
         header.Clear();
-        var shape = reader.Byte();
+        var shape = reader.ReadByte();
         header[1] = (byte)(shape & 3);
         header[0] = (byte)(shape == 255 ? 1 : 0);
-        header[3] = reader.Byte();
-        var id = (shape & 4) != 0 ? reader.UInt32() : reader.Byte();
+        header[3] = reader.ReadByte();
+        var id = (shape & 4) != 0 ? reader.ReadUInt32() : reader.ReadByte();
         BinaryPrimitives.WriteUInt32BigEndian(header[4..], id);
         var length = (shape >> 3 & 3) switch
         {
-            0 => reader.Byte(),
-            1 => reader.UInt16(),
-            2 => reader.UInt32(),
+            0 => reader.ReadByte(),
+            1 => reader.ReadUInt16(),
+            2 => reader.ReadUInt32(),
             _ => 0u,
         };
         BinaryPrimitives.WriteUInt32BigEndian(header[8..], length);
@@ -151,18 +151,18 @@ internal static class YamuxTarget
 
         public YamuxStream? Pick(byte choice) => _streams.Count == 0 ? null : _streams[choice % _streams.Count];
 
-        public uint Take(YamuxStream stream, uint atMost)
+        public uint Take(YamuxStream stream, uint maxBytes)
         {
-            var taken = Math.Min(atMost, _unread.GetValueOrDefault(stream));
+            var taken = Math.Min(maxBytes, _unread.GetValueOrDefault(stream));
             _unread[stream] = _unread.GetValueOrDefault(stream) - taken;
             return taken;
         }
 
         public void Check(YamuxSession session)
         {
-            Invariant.Holds(session.Streams.Count(s => s.Inbound) <= Options.MaxInboundStreams, "The number of inbound streams exceeds the limit.");
-            Invariant.Holds(session.Streams.All(s => !s.Gone), "The session retains a removed stream.");
-            Invariant.Holds(
+            Invariant.Assert(session.Streams.Count(s => s.Inbound) <= Options.MaxInboundStreams, "The number of inbound streams exceeds the limit.");
+            Invariant.Assert(session.Streams.All(s => !s.Gone), "The session retains a removed stream.");
+            Invariant.Assert(
                 session.Streams.Sum(s => (long)s.TargetWindow - YamuxOptions.InitialWindow) <= Options.WindowBudget,
                 "The receive windows exceed the window budget."
             );
@@ -171,33 +171,33 @@ internal static class YamuxTarget
         public void Send(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
         {
             var read = YamuxHeader.Read(header);
-            Invariant.Holds(payload.Length == (read.Type == YamuxType.Data ? read.Length : 0), "The length in a frame header does not match the payload.");
+            Invariant.Assert(payload.Length == (read.Type == YamuxType.Data ? read.Length : 0), "The length in a frame header does not match the payload.");
         }
 
         public void StreamOpened(YamuxStream stream)
         {
-            Invariant.Holds(stream.Inbound && !_streams.Contains(stream), "An opened stream is outbound or already exists.");
+            Invariant.Assert(stream.Inbound && !_streams.Contains(stream), "An opened stream is outbound or already exists.");
             _streams.Add(stream);
         }
 
-        public void StreamAcknowledged(YamuxStream stream) => Invariant.Holds(!stream.Inbound, "The remote peer acknowledged its own stream.");
+        public void StreamAcknowledged(YamuxStream stream) => Invariant.Assert(!stream.Inbound, "The remote peer acknowledged its own stream.");
 
         public void DataReceived(YamuxStream stream, ReadOnlySpan<byte> data)
         {
-            Invariant.Holds(_streams.Contains(stream) && !_finished.Contains(stream), "Data was received for an unknown or finished stream.");
+            Invariant.Assert(_streams.Contains(stream) && !_finished.Contains(stream), "Data was received for an unknown or finished stream.");
             _unread[stream] = _unread.GetValueOrDefault(stream) + (uint)data.Length;
-            Invariant.Holds(_unread[stream] <= stream.TargetWindow, "A stream's unread data exceeds its window.");
+            Invariant.Assert(_unread[stream] <= stream.TargetWindow, "A stream's unread data exceeds its window.");
         }
 
-        public void RemoteClosed(YamuxStream stream) => Invariant.Holds(_finished.Add(stream), "A stream finished twice.");
+        public void RemoteClosed(YamuxStream stream) => Invariant.Assert(_finished.Add(stream), "A stream finished twice.");
 
         public void StreamReset(YamuxStream stream)
         {
-            Invariant.Holds(_streams.Contains(stream) && stream.Gone, "A reset stream is unknown or was not removed.");
+            Invariant.Assert(_streams.Contains(stream) && stream.Gone, "A reset stream is unknown or was not removed.");
             _finished.Add(stream);
         }
 
-        public void WindowOpened(YamuxStream stream) => Invariant.Holds(_streams.Contains(stream), "A window update was reported for an unknown stream.");
+        public void WindowOpened(YamuxStream stream) => Invariant.Assert(_streams.Contains(stream), "A window update was reported for an unknown stream.");
 
         public void RemoteGoingAway(uint reason) { }
     }

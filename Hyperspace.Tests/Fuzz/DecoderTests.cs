@@ -21,26 +21,26 @@ public class DecoderTests
     public async Task Decoder_invariants_hold_for_every_corpus_input(string name)
     {
         var target = Target(name);
-        var inputs = CorpusFolder.Of(target).Read().Concat(target.Seeds()).ToList();
+        var inputs = CorpusFolder.ForTarget(target).Read().Concat(target.Seeds()).ToList();
         byte[] current = [];
         var replay = Task.Run(() =>
         {
             foreach (var input in inputs)
             {
                 Volatile.Write(ref current, input);
-                Assert.True(Execution.Judge(target, input) is not { } finding, $"{Convert.ToHexStringLower(input)}\n{Execution.Judge(target, input)}");
+                Assert.True(Execution.Check(target, input) is not { } finding, $"{Convert.ToHexStringLower(input)}\n{Execution.Check(target, input)}");
             }
         });
 
         await Within(replay, Hang, () => current);
-        Assert.NotEmpty(CorpusFolder.Of(target).Read());
+        Assert.NotEmpty(CorpusFolder.ForTarget(target).Read());
     }
 
     [Theory]
     [MemberData(nameof(Names))]
     public async Task Decoder_invariants_hold_for_random_inputs(string name)
     {
-        var known = CorpusFolder.Of(Target(name)).Read().Count + Target(name).Seeds().Count();
+        var known = CorpusFolder.ForTarget(Target(name)).Read().Count + Target(name).Seeds().Count();
         var campaign = new Campaign(Target(name), new CampaignOptions(Hang, Random.Shared.Next()) { MaxExecutions = known + RandomInputs, MaxFindings = 1 });
         await Within(Task.Run(campaign.Run), Hang * 2, () => campaign.Current.Input);
 

@@ -43,12 +43,12 @@ public class EngineTests
         {
             if (input is [1, ..])
             {
-                Thread.Sleep(Execution.Slow + TimeSpan.FromMilliseconds(1));
+                Thread.Sleep(Execution.MaxDuration + TimeSpan.FromMilliseconds(1));
             }
         });
 
-        Assert.Equal("slow", Execution.Judge(target, [1])?.Kind);
-        Assert.Null(Execution.Judge(target, [0]));
+        Assert.Equal("slow", Execution.Check(target, [1])?.Kind);
+        Assert.Null(Execution.Check(target, [0]));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public class EngineTests
 
     private static FuzzTarget Planted(FuzzBody body) => new("planted", body, () => [
                 [0, 0, 0, 0],
-            ]) { Expects = e => e is FormatException };
+            ]) { IsExpectedException = e => e is FormatException };
 
     private static Campaign Run(FuzzTarget target, int executions)
     {

@@ -1,23 +1,23 @@
 namespace Hyperspace.Fuzz.Engine;
 
 /// <summary>Shrinks an input while preserving the finding or coverage that it produces.</summary>
-internal static class Reduction
+internal static class InputMinimizer
 {
     /// <summary>Removes progressively smaller chunks (delta debugging), and then zeroes each remaining byte that does not affect the result.</summary>
-    public static byte[] Shrink(byte[] input, Func<byte[], bool> stillShows)
+    public static byte[] Shrink(byte[] input, Func<byte[], bool> stillReproduces)
     {
-        for (var piece = Math.Max(1, input.Length / 2); piece > 0; piece /= 2)
+        for (var chunkSize = Math.Max(1, input.Length / 2); chunkSize > 0; chunkSize /= 2)
         {
             for (var at = 0; at < input.Length; )
             {
-                byte[] without = [.. input.AsSpan(0, at), .. input.AsSpan(Math.Min(input.Length, at + piece))];
-                if (stillShows(without))
+                byte[] without = [.. input.AsSpan(0, at), .. input.AsSpan(Math.Min(input.Length, at + chunkSize))];
+                if (stillReproduces(without))
                 {
                     input = without;
                 }
                 else
                 {
-                    at += piece;
+                    at += chunkSize;
                 }
             }
         }
@@ -26,7 +26,7 @@ internal static class Reduction
         {
             var zeroed = (byte[])input.Clone();
             zeroed[at] = 0;
-            if (input[at] != 0 && stillShows(zeroed))
+            if (input[at] != 0 && stillReproduces(zeroed))
             {
                 input = zeroed;
             }
