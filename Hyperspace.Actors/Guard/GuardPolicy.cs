@@ -27,7 +27,7 @@ public sealed record GuardPolicy
     public int MaxRepeatedFailures { get; init; } = 8;
 
     /// <summary>Checks whether an operation may start now. Returns the refusal, or null if the operation is allowed.</summary>
-    internal Refusal? Check(GuardState state, string operation, string? inputHash, DateTimeOffset now)
+    internal Refusal? Check(SessionRateLimitState state, string operation, string? inputHash, DateTimeOffset now)
     {
         if (Deny.Any(pattern => Matches(pattern, operation)))
             return new Refusal(ErrorCodes.OperationDenied, $"Operation '{operation}' is on this peer's deny list. Use another operation, or change the guard policy.");
@@ -36,9 +36,9 @@ public sealed record GuardPolicy
                 ErrorCodes.OperationDenied,
                 $"Operation '{operation}' is not on this peer's allow list. Use another operation, or change the guard policy."
             );
-        if (state.OperationsAt(now) >= MaxOperationsPerSecond)
+        if (state.GetOperationCount(now) >= MaxOperationsPerSecond)
             return new Refusal(ErrorCodes.RateLimited, $"The session reached the rate limit of {MaxOperationsPerSecond} operations per second. Wait one second, then retry.");
-        return inputHash is not null && state.RepeatedFailuresOf(operation, inputHash) >= MaxRepeatedFailures
+        return inputHash is not null && state.GetRepeatedFailures(operation, inputHash) >= MaxRepeatedFailures
             ? new Refusal(
                 ErrorCodes.LoopDetected,
                 $"Operation '{operation}' failed {MaxRepeatedFailures} consecutive times with this input. Change the input, or use another operation."

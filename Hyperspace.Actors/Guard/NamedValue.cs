@@ -7,17 +7,17 @@ namespace Hyperspace.Actors.Guard;
 /// <param name="Head">The first characters of the value, still escaped. Rules inspect only these characters, so each check takes bounded time.</param>
 internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, string Head)
 {
-    private const int MaxHead = 64;
-    private const int MaxNextName = 64;
+    private const int MaxHeadLength = 64;
+    private const int MaxNextNameLength = 64;
     private const string Placeholder = "[redacted:";
 
     /// <summary>Whether the value is quoted.</summary>
-    public bool Quoted => Quote is not null;
+    public bool IsQuoted => Quote is not null;
 
     /// <summary>
     /// Parses the value that starts at <paramref name="at"/>. Returns null if the value is empty, is a nested structure, or is already redacted.
     /// </summary>
-    public static NamedValue? At(string text, int at)
+    public static NamedValue? ParseAt(string text, int at)
     {
         var begin = at;
         while (begin < text.Length && text[begin] == '\\')
@@ -27,7 +27,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
 
         var quoted = begin < text.Length && text[begin] is '"' or '\'' or '`';
         var value = quoted ? new NamedValue(begin + 1, text[begin], begin - at, "") : new NamedValue(at, null, 0, "");
-        var end = value.EndIn(text, Math.Min(text.Length, value.Start + MaxHead));
+        var end = value.FindEnd(text, Math.Min(text.Length, value.Start + MaxHeadLength));
         return end == value.Start || text.AsSpan(value.Start).StartsWith(Placeholder, StringComparison.Ordinal)
             ? null
             : value with
@@ -37,15 +37,15 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     }
 
     /// <summary>Returns the index at which the value ends, before any closing quote.</summary>
-    public int EndIn(string text) => EndIn(text, text.Length);
+    public int FindEnd(string text) => FindEnd(text, text.Length);
 
-    private int EndIn(string text, int limit) => Quote is { } quote ? QuotedEnd(text, Start, limit, quote, Escapes) : BareEnd(text, Start, limit);
+    private int FindEnd(string text, int limit) => Quote is { } quote ? FindQuotedEnd(text, Start, limit, quote, Escapes) : FindUnquotedEnd(text, Start, limit);
 
     /// <summary>
     /// Finds the end of a quoted value. The value ends at a quote with as many backslashes as the opening quote, at a quote with fewer backslashes that closes
     /// the enclosing string, or at the end of the line. An escaped quote inside the value has <paramref name="escapes"/> + 1 additional backslashes.
     /// </summary>
-    private static int QuotedEnd(string text, int start, int limit, char quote, int escapes)
+    private static int FindQuotedEnd(string text, int start, int limit, char quote, int escapes)
     {
         for (var i = start; i < limit; i++)
         {
@@ -74,7 +74,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     /// <summary>
     /// Finds the end of an unquoted value: the first character that cannot occur inside a value, or punctuation that is not followed by more of the value.
     /// </summary>
-    private static int BareEnd(string text, int start, int limit)
+    private static int FindUnquotedEnd(string text, int start, int limit)
     {
         if (start < text.Length && (text[start] is ':' or ',' or ';' or ')' or ']' or '}' || (text[start] is '{' or '[' && EndsAt(text, start + 1))))
         {
@@ -101,7 +101,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
         }
 
         var name = i;
-        while (i < text.Length && i - name <= MaxNextName && (char.IsLetterOrDigit(text[i]) || text[i] is '_' or '-' or '.'))
+        while (i < text.Length && i - name <= MaxNextNameLength && (char.IsLetterOrDigit(text[i]) || text[i] is '_' or '-' or '.'))
         {
             i++;
         }

@@ -5,8 +5,8 @@ namespace Hyperspace.Actors.Guard;
 
 /// <summary>The result of redacting a string.</summary>
 /// <param name="Text">The redacted text, which is safe to send to other peers.</param>
-/// <param name="Found">The number of replaced secrets, keyed by the kind in the <c>[redacted:kind]</c> placeholder.</param>
-internal sealed record RedactedText(string Text, IReadOnlyDictionary<string, int> Found);
+/// <param name="CountsByKind">The number of replaced secrets, keyed by the kind in the <c>[redacted:kind]</c> placeholder.</param>
+internal sealed record RedactedText(string Text, IReadOnlyDictionary<string, int> CountsByKind);
 
 /// <summary>
 /// Redacts data that must not leave the peer: credentials, keys, tokens, cookies, payment card numbers, IBANs, phone numbers, email addresses, seed phrases,
@@ -23,82 +23,82 @@ public static class Redaction
     /// <summary>Redacts a string and counts the secrets of each kind.</summary>
     internal static RedactedText Scan(string text)
     {
-        var found = new Dictionary<string, int>(StringComparer.Ordinal);
+        var counts = new Dictionary<string, int>(StringComparer.Ordinal);
 
         // Redacting one secret can expose an adjacent secret, so repeat until nothing changes.
-        for (var round = 0; round < MaxRounds && Pass(text, found) is var next && !ReferenceEquals(next, text); round++)
+        for (var round = 0; round < MaxRounds && ApplyRulesOnce(text, counts) is var next && !ReferenceEquals(next, text); round++)
         {
             text = next;
         }
 
-        return new RedactedText(text, found);
+        return new RedactedText(text, counts);
     }
 
     /// <summary>Applies every rule once. Returns the same string instance if no rule matched.</summary>
-    private static string Pass(string text, Dictionary<string, int> found)
+    private static string ApplyRulesOnce(string text, Dictionary<string, int> counts)
     {
-        var before = found.Values.Sum();
-        var passed = RedactionPatterns.Credentials.Aggregate(text, (rest, rule) => Replace(rest, rule, found));
-        passed = NamedSecrets.All.Aggregate(passed, (rest, rule) => Replace(rest, rule, found));
-        passed = RedactionPatterns.People.Aggregate(passed, (rest, rule) => Replace(rest, rule, found));
-        foreach (var (kind, find) in RedactionScans.All)
+        var before = counts.Values.Sum();
+        var result = RedactionPatterns.Credentials.Aggregate(text, (rest, rule) => Replace(rest, rule, counts));
+        result = NamedSecretRedaction.All.Aggregate(result, (rest, rule) => Replace(rest, rule, counts));
+        result = RedactionPatterns.PersonalData.Aggregate(result, (rest, rule) => Replace(rest, rule, counts));
+        foreach (var (kind, find) in RedactionScanners.All)
         {
-            passed = Cut(passed, kind, find, found);
+            result = ReplaceScanned(result, kind, find, counts);
         }
 
-        return found.Values.Sum() == before ? text : passed;
+        return counts.Values.Sum() == before ? text : result;
     }
 
-    private static string Replace(string text, RedactionPattern rule, Dictionary<string, int> found) => rule.Pattern.Replace(text, match =>
+    private static string Replace(string text, RedactionPattern rule, Dictionary<string, int> counts) => rule.Pattern.Replace(text, match =>
         {
             var replaced = rule.Applies(text, match) ? match.Result(rule.Replacement) : match.Value;
             if (replaced != match.Value)
             {
-                Count(found, rule.Kind);
+                Increment(counts, rule.Kind);
             }
 
             return replaced;
         });
 
-    private static string Replace(string text, NamedSecret rule, Dictionary<string, int> found)
+    private static string Replace(string text, NamedSecretRule rule, Dictionary<string, int> counts)
     {
-        StringBuilder? cut = null;
+        StringBuilder? builder = null;
         var copied = 0;
-        for (var match = rule.Before.Match(text); match.Success; )
+        for (var match = rule.Prefix.Match(text); match.Success; )
         {
             var next = match.Index + match.Length;
-            if (NamedValue.At(text, next) is { } value && rule.Applies(text, match, value))
+            if (NamedValue.ParseAt(text, next) is { } value && rule.Applies(text, match, value))
             {
-                (cut ??= new StringBuilder()).Append(text, copied, value.Start - copied).Append("[redacted:").Append(rule.Kind).Append(']');
-                Count(found, rule.Kind);
-                copied = next = value.EndIn(text);
+                (builder ??= new StringBuilder()).Append(text, copied, value.Start - copied).Append("[redacted:").Append(rule.Kind).Append(']');
+                Increment(counts, rule.Kind);
+                copied = next = value.FindEnd(text);
             }
 
-            match = rule.Before.Match(text, next);
+            match = rule.Prefix.Match(text, next);
         }
 
-        return cut?.Append(text, copied, text.Length - copied).ToString() ?? text;
+        return builder?.Append(text, copied, text.Length - copied).ToString() ?? text;
     }
 
-    private static string Cut(string text, string kind, SecretScan find, Dictionary<string, int> found)
+    private static string ReplaceScanned(string text, string kind, SecretScanner find, Dictionary<string, int> counts)
     {
-        StringBuilder? cut = null;
+        StringBuilder? builder = null;
         var copied = 0;
         for (var i = 0; i < text.Length; i++)
         {
             if (find(text, i, copied) is var end && end > i)
             {
-                (cut ??= new StringBuilder()).Append(text, copied, i - copied).Append("[redacted:").Append(kind).Append(']');
-                Count(found, kind);
+                (builder ??= new StringBuilder()).Append(text, copied, i - copied).Append("[redacted:").Append(kind).Append(']');
+                Increment(counts, kind);
                 copied = end;
                 i = end - 1;
             }
         }
 
-        return cut?.Append(text, copied, text.Length - copied).ToString() ?? text;
+        return builder?.Append(text, copied, text.Length - copied).ToString() ?? text;
     }
 
-    private static void Count(Dictionary<string, int> found, string kind) => found[kind] = found.GetValueOrDefault(kind) + 1;
+    private static void Increment(Dictionary<string, int> counts, string kind) => counts[kind] = counts.GetValueOrDefault(kind) + 1;
 }
 
 /// <summary>A redaction rule based on a regular expression.</summary>

@@ -227,7 +227,7 @@ internal static class SessionJournal
             Completed = [.. message.Completed],
             Trace = trace,
             TraceTextBytes = trace.Sum(SessionLimits.TextBytes),
-            Guard = new GuardState(
+            Guard = new SessionRateLimitState(
                 Time(message.Guard.WindowStartTicks),
                 message.Guard.WindowCount,
                 message.Guard.HasFailedCall ? message.Guard.FailedCall : null,

@@ -55,7 +55,7 @@ internal sealed partial record SessionState
     public int TraceTextBytes { get; init; }
 
     /// <summary>The guard's counters for rate limiting and loop detection.</summary>
-    public GuardState Guard { get; init; } = GuardState.Empty;
+    public SessionRateLimitState Guard { get; init; } = SessionRateLimitState.Empty;
 
     /// <summary>The part of the budget that is neither spent nor reserved.</summary>
     public Amount Remaining => Begun.Max - Spent - Reserved;
@@ -91,7 +91,7 @@ internal sealed partial record SessionState
                 Reserved = state.Reserved + reserved.Amount,
                 Open = state.Open.Add(reserved.ReservationId, reserved),
                 Keyed = reserved.IdempotencyKey is { } key ? state.Keyed.Add(key, new KeyedOperation(reserved)) : state.Keyed,
-                Guard = state.Guard.Began(reserved.At),
+                Guard = state.Guard.RecordStart(reserved.At),
             },
             (_, SessionEvents.Committed { MayBeRefunded: true } committed) when state.Open[committed.ReservationId].ChannelKey is { } channel => state.Complete(
                 committed.ReservationId,
@@ -282,7 +282,7 @@ internal sealed partial record SessionState
                 Completed = Completed.Add(reservationId),
                 Trace = Trace.Add(step with { Index = Trace.Count }),
                 TraceTextBytes = TraceTextBytes + SessionLimits.TextBytes(step),
-                Guard = Guard.Finished(reservation.Operation, reservation.InputHash, step),
+                Guard = Guard.RecordCompletion(reservation.Operation, reservation.InputHash, step),
             }
         ).CompleteKey(reservation, isTaken, answer);
     }

@@ -17,7 +17,7 @@ public class GuardPolicyTests
     public void Lists_match_exact_names_and_prefixes_and_deny_overrides_allow(string operation, bool allowed)
     {
         var policy = new GuardPolicy { Allow = ["read", "peer/*"], Deny = ["peer/delete"] };
-        Assert.Equal(allowed ? null : ErrorCodes.OperationDenied, policy.Check(GuardState.Empty, operation, null, Start)?.Code);
+        Assert.Equal(allowed ? null : ErrorCodes.OperationDenied, policy.Check(SessionRateLimitState.Empty, operation, null, Start)?.Code);
     }
 
     [Fact]
@@ -34,9 +34,9 @@ public class GuardPolicyTests
     [Fact]
     public void Clock_moving_backward_starts_a_new_rate_window()
     {
-        var state = GuardState.Empty.Began(Start).Began(Start);
-        Assert.Equal((2, 0), (state.OperationsAt(Start), state.OperationsAt(Start.AddHours(-1))));
-        Assert.Equal(1, state.Began(Start.AddHours(-1)).OperationsAt(Start.AddHours(-1)));
+        var state = SessionRateLimitState.Empty.RecordStart(Start).RecordStart(Start);
+        Assert.Equal((2, 0), (state.GetOperationCount(Start), state.GetOperationCount(Start.AddHours(-1))));
+        Assert.Equal(1, state.RecordStart(Start.AddHours(-1)).GetOperationCount(Start.AddHours(-1)));
     }
 
     [Fact]

@@ -4,7 +4,7 @@ namespace Hyperspace.Tests.Guard;
 
 public class PersonalDetailsTests
 {
-    private static readonly PersonalDetails Details = new(["/home/jane/src/acme-billing", "https://git.example.org/acme-corp/acme-billing.git", "jo"]);
+    private static readonly PersonalDataRedactor Details = new(["/home/jane/src/acme-billing", "https://git.example.org/acme-corp/acme-billing.git", "jo"]);
 
     [Theory]
     [InlineData("cat /home/jane/src/acme-billing/a.cs:3", "cat [redacted:path].cs:3")]
@@ -25,6 +25,6 @@ public class PersonalDetailsTests
     public void Name_is_redacted_when_many_long_names_are_configured()
     {
         var names = Enumerable.Range(0, 300).Select(i => string.Concat(Enumerable.Repeat($"N{(char)('a' + (i % 26))}", 22)) + i).ToList();
-        Assert.Equal("by [redacted:name]", new PersonalDetails([string.Join('/', names)]).Apply("by " + names[100]));
+        Assert.Equal("by [redacted:name]", new PersonalDataRedactor([string.Join('/', names)]).Apply("by " + names[100]));
     }
 }

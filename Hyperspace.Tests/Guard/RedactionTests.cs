@@ -189,13 +189,13 @@ public class RedactionTests
         var text = string.Concat(Enumerable.Range(0, random.Next(1, 12)).Select(_ => Fragments[random.Next(Fragments.Length)]));
         var once = Redaction.Scan(text);
         var twice = Redaction.Scan(once.Text);
-        Assert.True(once.Text == twice.Text && twice.Found.Count == 0, $"{text}\n{once.Text}\n{twice.Text}");
+        Assert.True(once.Text == twice.Text && twice.CountsByKind.Count == 0, $"{text}\n{once.Text}\n{twice.Text}");
     }
 
     [Fact]
     public void Scan_counts_findings_by_kind()
     {
-        var found = Redaction.Scan("a@b.org c@d.org password=x /home/jane/").Found;
+        var found = Redaction.Scan("a@b.org c@d.org password=x /home/jane/").CountsByKind;
         Assert.Equal([("email", 2), ("secret", 1), ("user", 1)], found.OrderBy(f => f.Key, StringComparer.Ordinal).Select(f => (f.Key, f.Value)));
     }
 

@@ -111,7 +111,7 @@ public class TranscriptReaderTests
         foreach (var run in new[] { ClaudeCode, Codex }.SelectMany(file => TranscriptReader.Read(file).Runs))
         {
             var recorded = RecordedForm
-                .Of(run, null, new PersonalDetails([.. run.Places, "git@github.com:acme-corp/acme-billing.git", "Jane Doe"]))
+                .Of(run, null, new PersonalDataRedactor([.. run.Places, "git@github.com:acme-corp/acme-billing.git", "Jane Doe"]))
                 .ToJsonString();
             foreach (var secret in new[] { "jane", "doe", "acme", "billing", "/home", "src" })
             {
@@ -128,7 +128,7 @@ public class TranscriptReaderTests
         {
             var call = new PastCall("Bash", default, new string('.', before) + " " + name, true, TimeSpan.Zero);
             var run = new PastRun("id", DateTimeOffset.UnixEpoch, "list", null, [call], PastEnding.Answered, ["/home/jane/acme-billing"]);
-            var output = RecordedForm.Of(run, null, new PersonalDetails(run.Places))["steps"]![0]!["output"]!.GetValue<string>();
+            var output = RecordedForm.Of(run, null, new PersonalDataRedactor(run.Places))["steps"]![0]!["output"]!.GetValue<string>();
             Assert.DoesNotContain("acm", output, StringComparison.Ordinal);
             Assert.DoesNotContain("bil", output, StringComparison.Ordinal);
             Assert.InRange(output.Length, 150, 201);
@@ -156,7 +156,7 @@ public class TranscriptReaderTests
     {
         foreach (var run in TranscriptReader.Read(file).Runs)
         {
-            Assert.NotEmpty(RecordedForm.Of(run, null, new PersonalDetails(run.Places))["steps"]!.AsArray());
+            Assert.NotEmpty(RecordedForm.Of(run, null, new PersonalDataRedactor(run.Places))["steps"]!.AsArray());
         }
     }
 

@@ -16,7 +16,7 @@ internal static class TrajectoryRedaction
         {
             var redacted = Redaction.Scan(text);
             replacements.AddRange(
-                redacted.Found.OrderBy(found => found.Key, StringComparer.Ordinal).Select(found => new Replacement(field, found.Key, found.Value))
+                redacted.CountsByKind.OrderBy(found => found.Key, StringComparer.Ordinal).Select(found => new Replacement(field, found.Key, found.Value))
             );
             return redacted.Text;
         }

@@ -144,7 +144,7 @@ internal static partial class ImportCommand
     /// <summary>Previews the data that would be shared for a run. Prints the error and returns null if the peer rejects the run.</summary>
     private static async Task<PreviewedRun?> PreviewAsync(ApiClient client, PastRun run, string? taskType, CancellationToken cancellationToken)
     {
-        var parameters = RecordedForm.Of(run, taskType, new PersonalDetails(OwnNames.Of(run.Places).Concat(run.Places)));
+        var parameters = RecordedForm.Of(run, taskType, new PersonalDataRedactor(OwnNames.Of(run.Places).Concat(run.Places)));
         try
         {
             var preview = (await client.CallAsync("selfImproving.preview", parameters, cancellationToken))!.AsObject();

@@ -40,7 +40,7 @@ internal static partial class RecordedForm
     /// <param name="run">The run.</param>
     /// <param name="taskType">The task type, or null to infer it from the tools that the run used.</param>
     /// <param name="details">The personal details to redact.</param>
-    public static JsonObject Of(PastRun run, string? taskType, PersonalDetails details)
+    public static JsonObject Of(PastRun run, string? taskType, PersonalDataRedactor details)
     {
         return new JsonObject
         {
@@ -66,7 +66,7 @@ internal static partial class RecordedForm
         };
 
     /// <summary>Infers the task type from a known kind of tool, or else from the name of the most frequently called tool.</summary>
-    private static string TaskTypeOf(PastRun run, PersonalDetails details)
+    private static string TaskTypeOf(PastRun run, PersonalDataRedactor details)
     {
         var known = Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
         var others = run.Calls.Where(call => !Array.Exists(Kinds, kind => kind.Tools.Contains(call.Name))).ToList();
@@ -80,7 +80,7 @@ internal static partial class RecordedForm
         return name.Length == 0 ? "general" : name[..Math.Min(name.Length, 64)];
     }
 
-    private static JsonObject Step(PastCall call, PersonalDetails details)
+    private static JsonObject Step(PastCall call, PersonalDataRedactor details)
     {
         var input = Plain(call.Input, details, 0);
         var output = call.Output is null ? null : Text(call.Output, details, MaxText);
@@ -95,7 +95,7 @@ internal static partial class RecordedForm
         };
     }
 
-    private static JsonNode? Plain(JsonElement value, PersonalDetails details, int depth)
+    private static JsonNode? Plain(JsonElement value, PersonalDataRedactor details, int depth)
     {
         switch (value.ValueKind)
         {
@@ -111,7 +111,7 @@ internal static partial class RecordedForm
                 {
                     members[Text(member.Name, details, MaxText)] =
                         member.Value.ValueKind == JsonValueKind.String && PathMember().IsMatch(member.Name)
-                            ? PersonalDetails.Placeholder(member.Value.GetString()!)
+                            ? PersonalDataRedactor.GetPathPlaceholder(member.Value.GetString()!)
                             : Plain(member.Value, details, depth + 1);
                 }
 
@@ -127,7 +127,7 @@ internal static partial class RecordedForm
     /// Redacts text and then truncates it, because half a name is still identifying. For long text, only the beginning is scanned, and the end of the scanned
     /// part is discarded because it may contain a partial name.
     /// </summary>
-    private static string Text(string text, PersonalDetails details, int length)
+    private static string Text(string text, PersonalDataRedactor details, int length)
     {
         var isLong = text.Length > (length * LookedAt) + Margin;
         var cleaned = details.Apply(isLong ? text[..((length * LookedAt) + Margin)] : text);

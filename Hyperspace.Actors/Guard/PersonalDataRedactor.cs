@@ -7,15 +7,15 @@ namespace Hyperspace.Actors.Guard;
 /// projects found in the working locations. Use this type only for text that was not written to be shared, because a run that an agent records deliberately
 /// needs its paths.
 /// </summary>
-public sealed partial class PersonalDetails
+public sealed partial class PersonalDataRedactor
 {
     private const RegexOptions Linear = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant;
     private const int MaxNames = 128;
     private const int MaxNameLength = 48;
-    private const int LongEnoughInsideWords = 5;
+    private const int MinSubstringMatchLength = 5;
 
     // Common folder and account names, which identify no one.
-    private static readonly HashSet<string> Common = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly HashSet<string> CommonNames = new(StringComparer.OrdinalIgnoreCase)
     {
         "home",
         "users",
@@ -86,27 +86,27 @@ public sealed partial class PersonalDetails
     };
 
     // One path character, or a placeholder for a part that is already redacted.
-    private const string Part = @"(?:[\w.@+~$%{}*-]|\[redacted:[a-z-]+\])";
+    private const string PathCharacter = @"(?:[\w.@+~$%{}*-]|\[redacted:[a-z-]+\])";
 
     // Match URLs whole, so that a URL's path is not mistaken for a file path.
-    private static readonly Regex PathLike = new(@"[A-Za-z][A-Za-z0-9+.-]*://[^\s""'<>]+|(?:[A-Za-z]:)?" + Part + @"*(?:[/\\]+" + Part + @"+)+[/\\]?", Linear);
+    private static readonly Regex PathLike = new(@"[A-Za-z][A-Za-z0-9+.-]*://[^\s""'<>]+|(?:[A-Za-z]:)?" + PathCharacter + @"*(?:[/\\]+" + PathCharacter + @"+)+[/\\]?", Linear);
 
     private static readonly Regex PersonWithAddress = new(@"\p{L}[\p{L}.'-]*(?: \p{L}[\p{L}.'-]*){0,3} <\[redacted:email\]", Linear);
 
     private readonly Regex? _names;
 
     /// <summary>Creates a redactor for the names that occur in the given locations.</summary>
-    /// <param name="places">Folders, repository URLs and account names. Only the first 128 names found in them are used.</param>
-    public PersonalDetails(IEnumerable<string> places)
+    /// <param name="locations">Folders, repository URLs and account names. Only the first 128 names found in them are used.</param>
+    public PersonalDataRedactor(IEnumerable<string> locations)
     {
-        var names = places
-            .SelectMany(place => place.Split(['/', '\\', ':', '@', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        var names = locations
+            .SelectMany(location => location.Split(['/', '\\', ':', '@', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
             .Select(name => name.EndsWith(".git", StringComparison.OrdinalIgnoreCase) ? name[..^4] : name)
-            .Where(name => name.Length is >= 2 and <= MaxNameLength && !Common.Contains(name) && !CodeHost().IsMatch(name))
+            .Where(name => name.Length is >= 2 and <= MaxNameLength && !CommonNames.Contains(name) && !CodeHost().IsMatch(name))
             .Distinct(StringComparer.OrdinalIgnoreCase)
             .Take(MaxNames)
             .OrderByDescending(name => name.Length)
-            .Select(PatternOf)
+            .Select(CreateNamePattern)
             .OfType<string>()
             .ToList();
         _names = names.Count == 0 ? null : new Regex(string.Join('|', names), RegexOptions.IgnoreCase | Linear);
@@ -117,17 +117,17 @@ public sealed partial class PersonalDetails
     {
         var safe = Redaction.Apply(text);
         var withoutPaths = PathLike.Replace(safe, match => IsRepository().IsMatch(match.Value) ? "[redacted:repository]"
-            : IsPath(safe, match) ? Placeholder(match.Value)
+            : IsPath(safe, match) ? GetPathPlaceholder(match.Value)
             : match.Value);
         var withoutPeople = PersonWithAddress.Replace(withoutPaths, "[redacted:name] <[redacted:email]");
         return _names?.Replace(withoutPeople, match => IsName(withoutPeople, match) ? "[redacted:name]" : match.Value) ?? withoutPeople;
     }
 
     /// <summary>Returns the placeholder for a string that is entirely a path, including any spaces.</summary>
-    public static string Placeholder(string path) => "[redacted:path]" + Extension().Match(path).Value;
+    public static string GetPathPlaceholder(string path) => "[redacted:path]" + Extension().Match(path).Value;
 
     /// <summary>Builds a pattern that matches the words of a name with or without separators.</summary>
-    private static string? PatternOf(string name)
+    private static string? CreateNamePattern(string name)
     {
         var words = Word().Matches(name).Select(word => Regex.Escape(word.Value)).ToList();
         return words.Count == 0 ? null : string.Join("[-_. ]?", words);
@@ -137,7 +137,7 @@ public sealed partial class PersonalDetails
     private static bool IsName(string text, Match match)
     {
         var end = match.Index + match.Length;
-        return match.Length >= LongEnoughInsideWords
+        return match.Length >= MinSubstringMatchLength
             || (
                 (match.Index == 0 || !char.IsLetterOrDigit(text[match.Index - 1]) || (char.IsLower(text[match.Index - 1]) && char.IsUpper(text[match.Index])))
                 && (end == text.Length || !char.IsLetterOrDigit(text[end]) || (char.IsLower(text[end - 1]) && char.IsUpper(text[end])))

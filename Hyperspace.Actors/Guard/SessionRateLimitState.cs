@@ -11,38 +11,38 @@ namespace Hyperspace.Actors.Guard;
 /// <param name="WindowCount">The number of operations started in the current window.</param>
 /// <param name="FailedCall">The operation and input hash of the latest failed call.</param>
 /// <param name="Failures">The number of consecutive failures of that call.</param>
-internal sealed record GuardState(DateTimeOffset WindowStart, int WindowCount, string? FailedCall, int Failures)
+internal sealed record SessionRateLimitState(DateTimeOffset WindowStart, int WindowCount, string? FailedCall, int Failures)
 {
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(1);
 
     // Retrying after a transient error, such as an unreachable peer, does not indicate a loop.
-    private static readonly string[] Transient = [ErrorCodes.PeerUnreachable, ErrorCodes.Timeout, ErrorCodes.PaymentPending, ErrorCodes.RateLimited];
+    private static readonly string[] TransientErrorCodes = [ErrorCodes.PeerUnreachable, ErrorCodes.Timeout, ErrorCodes.PaymentPending, ErrorCodes.RateLimited];
 
     /// <summary>The initial state, with no recorded operations.</summary>
-    public static GuardState Empty { get; } = new(DateTimeOffset.UnixEpoch, 0, null, 0);
+    public static SessionRateLimitState Empty { get; } = new(DateTimeOffset.UnixEpoch, 0, null, 0);
 
     /// <summary>Returns the number of operations started in the window that contains <paramref name="now"/>.</summary>
-    public int OperationsAt(DateTimeOffset now) => IsIn(now) ? WindowCount : 0;
+    public int GetOperationCount(DateTimeOffset now) => IsInWindow(now) ? WindowCount : 0;
 
     /// <summary>Returns the number of consecutive failures of an operation with the given input.</summary>
-    public int RepeatedFailuresOf(string operation, string inputHash) => FailedCall == CallOf(operation, inputHash) ? Failures : 0;
+    public int GetRepeatedFailures(string operation, string inputHash) => FailedCall == GetCallKey(operation, inputHash) ? Failures : 0;
 
     /// <summary>Records the start of an operation.</summary>
-    public GuardState Began(DateTimeOffset at) => IsIn(at) ? this with { WindowCount = WindowCount + 1 } : this with { WindowStart = at, WindowCount = 1 };
+    public SessionRateLimitState RecordStart(DateTimeOffset at) => IsInWindow(at) ? this with { WindowCount = WindowCount + 1 } : this with { WindowStart = at, WindowCount = 1 };
 
     /// <summary>Records the outcome of an operation.</summary>
-    public GuardState Finished(string operation, string? inputHash, TraceStep step)
+    public SessionRateLimitState RecordCompletion(string operation, string? inputHash, TraceStep step)
     {
-        if (!step.Ok && Array.Exists(Transient, code => step.Error?.StartsWith(code, StringComparison.Ordinal) == true))
+        if (!step.Ok && Array.Exists(TransientErrorCodes, code => step.Error?.StartsWith(code, StringComparison.Ordinal) == true))
             return this;
         if (step.Ok || inputHash is null)
             return FailedCall is null ? this : this with { FailedCall = null, Failures = 0 };
-        var call = CallOf(operation, inputHash);
+        var call = GetCallKey(operation, inputHash);
         return this with { FailedCall = call, Failures = FailedCall == call ? Failures + 1 : 1 };
     }
 
     // If the clock moves backward, start a new window. Otherwise the window would last until the clock catches up.
-    private bool IsIn(DateTimeOffset at) => at >= WindowStart && at - WindowStart < Window;
+    private bool IsInWindow(DateTimeOffset at) => at >= WindowStart && at - WindowStart < Window;
 
-    private static string CallOf(string operation, string inputHash) => $"{operation}\n{inputHash}";
+    private static string GetCallKey(string operation, string inputHash) => $"{operation}\n{inputHash}";
 }

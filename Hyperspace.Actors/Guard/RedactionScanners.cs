@@ -12,10 +12,10 @@ namespace Hyperspace.Actors.Guard;
 /// <param name="text">The text to scan.</param>
 /// <param name="start">The index at which the secret would start.</param>
 /// <param name="from">The index that is treated as the start of the text. The text before it has already been redacted.</param>
-internal delegate int SecretScan(string text, int start, int from);
+internal delegate int SecretScanner(string text, int start, int from);
 
 /// <summary>The scanners for secrets that need a checksum or range check to distinguish them from similar text.</summary>
-internal static class RedactionScans
+internal static class RedactionScanners
 {
     private const int MaxCardDigits = 19;
     private const int MinPhoneDigits = 8;
@@ -24,27 +24,27 @@ internal static class RedactionScans
     private const int MaxSeedWords = 24;
 
     // ISO 13616: the length of an IBAN, by country.
-    private static readonly FrozenDictionary<string, int> IbanLengths = LengthsOf(
+    private static readonly FrozenDictionary<string, int> IbanLengths = ParseIbanLengths(
         "AD24AE23AL28AT20AZ28BA20BE16BG22BH22BR29BY28CH21CR22CY28CZ24DE22DK18DO28EE20EG29ES24FI18FO18FR27GB22GE22GI23GL18GR27GT28HR21HU28IE22IL23"
             + "IQ23IS26IT27JO30KW30KZ20LB28LC32LI21LT20LU20LV21LY25MC27MD24ME22MK19MR27MT31MU30NL18NO15PK24PL28PS29PT25QA29RO24RS22SA24SC31SE24SI19SK24"
             + "SM27ST25SV28TL23TN24TR26UA29VA22VG24XK20"
     );
 
     // Common English words that are not in any BIP-39 word list.
-    private static readonly FrozenSet<string> NoSeedWords = FrozenSet.ToFrozenSet(
+    private static readonly FrozenSet<string> NonSeedWords = FrozenSet.ToFrozenSet(
         ["the", "and", "for", "are", "was", "not", "but", "from", "have", "has", "were", "its", "which", "their", "been", "into", "than", "them"],
         StringComparer.Ordinal
     );
 
     /// <summary>All scanners, each with the kind that appears in its placeholder.</summary>
-    public static IReadOnlyList<(string Kind, SecretScan Find)> All { get; } =
-    [("iban", Iban), ("card", Card), ("phone", Phone), ("private-address", PrivateIPv4), ("private-address", PrivateIPv6), ("seed-phrase", SeedPhrase)];
+    public static IReadOnlyList<(string Kind, SecretScanner Find)> All { get; } =
+    [("iban", ScanIban), ("card", ScanCard), ("phone", ScanPhone), ("private-address", ScanPrivateIPv4), ("private-address", ScanPrivateIPv6), ("seed-phrase", ScanSeedPhrase)];
 
     /// <summary>
     /// Matches a payment card number with a known prefix, the corresponding length and a valid Luhn checksum. Groups may be separated by single spaces or
     /// dashes.
     /// </summary>
-    private static int Card(string text, int start, int from)
+    private static int ScanCard(string text, int start, int from)
     {
         if (!char.IsAsciiDigit(text[start]) || !BeginsNumber(text, start, from))
         {
@@ -112,7 +112,7 @@ internal static class RedactionScans
     }
 
     /// <summary>Matches an IBAN with the correct length for its country and valid mod-97 check digits. Groups may be separated by single spaces.</summary>
-    private static int Iban(string text, int start, int from)
+    private static int ScanIban(string text, int start, int from)
     {
         if (
             !char.IsAsciiLetterUpper(text[start])
@@ -157,7 +157,7 @@ internal static class RedactionScans
     /// <summary>
     /// Matches an international phone number with a leading plus sign, or ten digits grouped as (3) 3-4. Dates, versions and plain numbers do not match.
     /// </summary>
-    private static int Phone(string text, int start, int from)
+    private static int ScanPhone(string text, int start, int from)
     {
         var international = text[start] == '+';
         if (!(international || text[start] == '(' || char.IsAsciiDigit(text[start])) || !BeginsNumber(text, start, from))
@@ -165,10 +165,10 @@ internal static class RedactionScans
             return 0;
         }
 
-        return international ? International(text, start) : TenDigits(text, start);
+        return international ? ScanInternationalPhone(text, start) : ScanTenDigitPhone(text, start);
     }
 
-    private static int International(string text, int start)
+    private static int ScanInternationalPhone(string text, int start)
     {
         if (start + 1 >= text.Length || text[start + 1] is < '1' or > '9')
         {
@@ -199,7 +199,7 @@ internal static class RedactionScans
         return end;
     }
 
-    private static int TenDigits(string text, int start)
+    private static int ScanTenDigitPhone(string text, int start)
     {
         var bracket = text[start] == '(';
         var i = start + (bracket ? 1 : 0);
@@ -236,16 +236,16 @@ internal static class RedactionScans
 
         bool TakeChar(char c)
         {
-            var there = i < text.Length && text[i] == c;
-            i += there ? 1 : 0;
-            return there;
+            var matches = i < text.Length && text[i] == c;
+            i += matches ? 1 : 0;
+            return matches;
         }
     }
 
     /// <summary>
     /// Matches a private (RFC 1918), link-local or shared (RFC 6598) IPv4 address. Loopback addresses do not match, because they identify no one.
     /// </summary>
-    private static int PrivateIPv4(string text, int start, int from)
+    private static int ScanPrivateIPv4(string text, int start, int from)
     {
         if (text[start] is not '1' || !BeginsNumber(text, start, from))
         {
@@ -269,12 +269,12 @@ internal static class RedactionScans
         }
 
         var isPrivate = (parts[0], parts[1]) is (10, _) or (172, >= 16 and <= 31) or (192, 168) or (169, 254) or (100, >= 64 and <= 127);
-        var goesOn = i < text.Length && (char.IsLetterOrDigit(text[i]) || (text[i] == '.' && i + 1 < text.Length && char.IsAsciiDigit(text[i + 1])));
-        return isPrivate && !goesOn ? i : 0;
+        var continues = i < text.Length && (char.IsLetterOrDigit(text[i]) || (text[i] == '.' && i + 1 < text.Length && char.IsAsciiDigit(text[i + 1])));
+        return isPrivate && !continues ? i : 0;
     }
 
     /// <summary>Matches a unique local (fc00::/7) or link-local (fe80::/10) IPv6 address.</summary>
-    private static int PrivateIPv6(string text, int start, int from)
+    private static int ScanPrivateIPv6(string text, int start, int from)
     {
         if (text[start] is not ('f' or 'F') || (start > from && (char.IsLetterOrDigit(text[start - 1]) || text[start - 1] == ':')))
         {
@@ -302,9 +302,9 @@ internal static class RedactionScans
     }
 
     /// <summary>
-    /// Matches a line or quoted string that consists of exactly 12, 15, 18, 21 or 24 short lowercase words, none of which is in <see cref="NoSeedWords"/>.
+    /// Matches a line or quoted string that consists of exactly 12, 15, 18, 21 or 24 short lowercase words, none of which is in <see cref="NonSeedWords"/>.
     /// </summary>
-    private static int SeedPhrase(string text, int start, int from)
+    private static int ScanSeedPhrase(string text, int start, int from)
     {
         if (!char.IsAsciiLetterLower(text[start]) || (start > from && text[start - 1] is not ('"' or '\'' or '\n')))
         {
@@ -320,7 +320,7 @@ internal static class RedactionScans
                 i++;
             }
 
-            if (i - begin is < 3 or > 8 || NoSeedWords.Contains(text[begin..i]))
+            if (i - begin is < 3 or > 8 || NonSeedWords.Contains(text[begin..i]))
             {
                 return 0;
             }
@@ -342,7 +342,7 @@ internal static class RedactionScans
 
     private static bool EndsGroup(string text, int end) => end >= text.Length || !(char.IsLetterOrDigit(text[end]) || text[end] == '_');
 
-    private static FrozenDictionary<string, int> LengthsOf(string table) =>
+    private static FrozenDictionary<string, int> ParseIbanLengths(string table) =>
         Enumerable
             .Range(0, table.Length / 4)
             .ToFrozenDictionary(

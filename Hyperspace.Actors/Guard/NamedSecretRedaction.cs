@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Guard;
 /// The redaction rules for secrets that are identified by a preceding name. Examples: <c>password: x</c>, <c>"api_key": "x"</c> at any depth of escaping,
 /// <c>DB_PASSWORD_PROD=x</c>, <c>--private-key x</c>, <c>["--token", "x"]</c> and <c>-u name:x</c>.
 /// </summary>
-internal static class NamedSecrets
+internal static class NamedSecretRedaction
 {
     private const RegexOptions Linear = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant | RegexOptions.IgnoreCase;
     private const int MinTokenLength = 6;
@@ -24,7 +24,7 @@ internal static class NamedSecrets
     private const string Suffix = "(?<suffix>[_-][a-z0-9_-]{1,40})?";
 
     // Name endings that indicate metadata about a secret instead of the secret itself.
-    private static readonly FrozenSet<string> About = FrozenSet.ToFrozenSet(
+    private static readonly FrozenSet<string> MetadataSuffixes = FrozenSet.ToFrozenSet(
         [
             "age",
             "alg",
@@ -81,7 +81,7 @@ internal static class NamedSecrets
     );
 
     // Words that follow an option name in prose that describes the option.
-    private static readonly FrozenSet<string> Prose = FrozenSet.ToFrozenSet(
+    private static readonly FrozenSet<string> ProseWords = FrozenSet.ToFrozenSet(
         [
             "a",
             "an",
@@ -147,12 +147,12 @@ internal static class NamedSecrets
     /// <summary>
     /// All named secret rules. Each rule has a placeholder kind, a pattern for the text before the secret, and a predicate that confirms the value.
     /// </summary>
-    public static IReadOnlyList<NamedSecret> All { get; } =
+    public static IReadOnlyList<NamedSecretRule> All { get; } =
     [new("secret", Field, IsField), new("secret", Option, IsOption), new("credentials", Login, IsLogin)];
 
     private static bool IsField(string text, Match match, NamedValue value)
     {
-        if (!IsMeant(match, value))
+        if (!IsSecretValue(match, value))
         {
             return false;
         }
@@ -170,9 +170,9 @@ internal static class NamedSecrets
 
     private static bool IsOption(string text, Match match, NamedValue value) =>
         IsOptionAt(text, match)
-        && IsMeant(match, value)
+        && IsSecretValue(match, value)
         && !value.Head.StartsWith('-')
-        && (value.Quoted || !Prose.Contains(value.Head))
+        && (value.IsQuoted || !ProseWords.Contains(value.Head))
         && (!match.Groups["token"].Success || IsToken(value, named: true));
 
     /// <summary>Returns whether a value is a <c>name:password</c> pair, as opposed to a <c>user:group</c> pair.</summary>
@@ -196,7 +196,7 @@ internal static class NamedSecrets
     }
 
     /// <summary>Returns false if the name refers to metadata about a secret, such as its length or location.</summary>
-    private static bool IsMeant(Match match, NamedValue value)
+    private static bool IsSecretValue(Match match, NamedValue value)
     {
         if (!match.Groups["suffix"].Success)
         {
@@ -204,7 +204,7 @@ internal static class NamedSecrets
         }
 
         var suffix = match.Groups["suffix"].ValueSpan;
-        return !About.Contains(suffix[(suffix.LastIndexOfAny('_', '-') + 1)..].ToString())
+        return !MetadataSuffixes.Contains(suffix[(suffix.LastIndexOfAny('_', '-') + 1)..].ToString())
             && value.Head is not ("true" or "false" or "null" or "none" or "yes" or "no")
             && (value.Head.Length > 4 || value.Head.AsSpan().ContainsAnyExceptInRange('0', '9'));
     }
@@ -213,7 +213,7 @@ internal static class NamedSecrets
     {
         var text = value.Head.AsSpan();
         var digits = text.ContainsAnyInRange('0', '9');
-        var isCount = !value.Quoted && text.Length <= MaxCountDigits && !text.ContainsAnyExcept("0123456789.,_%");
+        var isCount = !value.IsQuoted && text.Length <= MaxCountDigits && !text.ContainsAnyExcept("0123456789.,_%");
         var isAddress = text.Length == AddressLength && text.StartsWith("0x", StringComparison.Ordinal);
         return text.Length >= MinTokenLength
             && text[0] != '<'
@@ -228,6 +228,6 @@ internal static class NamedSecrets
 
 /// <summary>A redaction rule for a secret that follows a name.</summary>
 /// <param name="Kind">The kind that appears in the placeholder.</param>
-/// <param name="Before">The non-backtracking pattern that matches the text before the value.</param>
+/// <param name="Prefix">The non-backtracking pattern that matches the text before the value.</param>
 /// <param name="Applies">Returns whether the value is a secret, given the whole text.</param>
-internal sealed record NamedSecret(string Kind, Regex Before, Func<string, Match, NamedValue, bool> Applies);
+internal sealed record NamedSecretRule(string Kind, Regex Prefix, Func<string, Match, NamedValue, bool> Applies);
